@@ -102,9 +102,7 @@ def test_a_key_is_rotated_while_transactions_run(
         await_results(loads)
         assert bool(ends.poll(0)) == (owner == "faculty:1"), "another one's key ends no program's connection"
     assert read_processes(running.directory) == pids, "nobody was restarted"
-    statuses = {res.status for load in loads for res in load.results}
-    assert "ACCEPTED" in statuses
-    assert statuses <= {"ACCEPTED", "DENIED"}, "definite, even if the term is full"
+    assert {res.status for load in loads for res in load.results} == {"ACCEPTED"}
 
 
 def is_known_by_its_new_key(running: RunningCluster, visitors: Visitors, owner: str) -> bool:
