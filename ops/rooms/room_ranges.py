@@ -13,7 +13,7 @@ RANGE_MIN: Final = 3
 
 def shortened(rooms: Sequence[str], to: str = "..") -> str | None:
     """Room ids in a row. Rooms with consecutive numbers at the end are shortened to `FIRST..LAST`."""
-    return in_a_row(_ranges(rooms, to)) or None
+    return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms, to)) or None
 
 
 def _ranges(rooms: Sequence[str], to: str) -> Iterator[str]:

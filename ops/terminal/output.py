@@ -9,7 +9,7 @@ import re
 import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
-from functools import cache
+from functools import cache, lru_cache
 from io import StringIO
 from itertools import chain, zip_longest
 from typing import TYPE_CHECKING, Any, TextIO, TypeVar
@@ -31,7 +31,7 @@ COLUMN_CHARS_MAX = 44
 """On a terminal a column is shown whole up to this width."""
 LAST_COLUMN_CHARS_MIN = 10
 """The last column gets at least this width, if it needs it."""
-
+CELLS_CACHED = 4_096
 
 FORMULA_BEGINS = ("=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20")
 """A spreadsheet takes text that begins so for a formula. The last four are full-width forms of the others."""
@@ -100,8 +100,8 @@ def print_table(
 
     if title is not None:
         click.echo(title)
-    cells = [[_cell(row.get(column)) for column in columns] for row in rows]
-    *others, last = (max(map(cell_len, column)) for column in zip(columns, *cells, strict=True))
+    cells = [list(map(_cell, map(row.get, columns))) for row in rows]
+    *others, last = (max(map(cell_len, set(column))) for column in zip(columns, *cells, strict=True))
     if not sys.stdout.isatty():
         _print_grid(columns, cells, [*others, last], columns, roomy=True)
         return
@@ -140,13 +140,17 @@ def _print_grid(
     folds = [column in whole for column in columns[:-1]] + [is_short or columns[-1] in whole]
     margin, gap = ("  ", "   ") if roomy else ("", " ")
 
+    @lru_cache(maxsize=CELLS_CACHED)  # most columns repeat a few values
+    def padded(cell: str, width: int, can_fold: bool) -> Sequence[str]:
+        """Return the lines of a cell, each as wide as its column."""
+        if cell.isascii() and len(cell) <= width:
+            return (cell.ljust(width),)
+        pieces = (cell,) if cell_len(cell) <= width else _in_pieces(cell, width, can_fold)
+        return [set_cell_size(piece, width) for piece in pieces]
+
     def lines(row: Sequence[str]) -> Iterator[str]:
-        pieces = (
-            (cell,) if cell_len(cell) <= width else _in_pieces(cell, width, can_fold)
-            for cell, width, can_fold in zip(row, widths, folds, strict=True)
-        )
-        for line in zip_longest(*pieces, fillvalue=""):
-            yield margin + gap.join(map(set_cell_size, line, widths)) + margin
+        for line in zip_longest(*map(padded, row, widths, folds), fillvalue=""):
+            yield margin + gap.join(map(set_cell_size, line, widths) if "" in line else line) + margin
 
     width = sum(widths) + _gaps(columns, roomy=roomy)
     dash = "\N{BOX DRAWINGS LIGHT HORIZONTAL}" if sys.stdout.encoding.lower().startswith("utf") else "-"
@@ -196,12 +200,12 @@ def count(number: int, noun: str, plural: str | None = None) -> str:
 def in_a_row(names: Iterable[str]) -> str:
     """Names joined with blanks, or with `; ` if a name has a blank itself."""
     names = tuple(names)
-    return ("; " if any(" " in name for name in names) else " ").join(names)
+    return ("; " if " " in "".join(names) else " ").join(names)
 
 
 def time_text(ts_us: int) -> str:
     """A time of the log as local time, to the second."""
-    return local(ts_us).strftime("%Y-%m-%d %H:%M:%S")
+    return local(ts_us).isoformat(" ")[: len("2026-08-03 14:30:00")]
 
 
 def receipt_line(receipt: Receipt) -> str:
@@ -227,6 +231,8 @@ def _sheet_cell(value: Any) -> Any:
 
 
 def _cell(value: object) -> str:
+    if type(value) is str and value.isprintable():
+        return value
     return "-" if value is None else printable(_text_of(value))
 
 
