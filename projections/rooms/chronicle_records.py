@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from projections.rooms.fit import Fit
@@ -85,6 +85,11 @@ class InternedValues(Generic[_Value]):
         if number == len(self.values):
             self.values.append(value)
         return number
+
+    def number_of(self, make: Callable[..., _Value], fields: Any) -> int:
+        """Return the number of the named tuple `make(*fields)`, creating it only if it is new."""
+        number = self._numbers.get(fields)
+        return self.number(make(*fields)) if number is None else number
 
     def restore(self, values: Iterable[_Value]) -> None:
         """Take over the values of another object."""
