@@ -39,6 +39,7 @@ VERBS = {
     "replace-witness": _Verb(
         "ops.cluster.replace_witness:replace_witness", "Make the directory of a new machine for a lost witness."
     ),
+    "replay": _Verb("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
     "report": _Verb("ops.lab.report.command:report", "Table 3, latencies, recovery: as tables, HTML, CSV, JSON."),
     "request": _Verb("ops.rooms.request:request", "Ask for rooms on behalf of one program."),
     "restore": _Verb("ops.cluster.backup:restore", "Make a new cluster of a backup."),

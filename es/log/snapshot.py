@@ -67,6 +67,11 @@ class SnapshotUnusable(Exception):
     """A snapshot must not be used. The reason, as the end of a sentence."""
 
 
+def state_digest(projection: Projection) -> bytes:
+    """Return the SHA-256 of the projection's state, encoded like a snapshot body."""
+    return sha256(msgpack.packb(projection.to_plain())).digest()
+
+
 def encode(projection: Projection, log: EventLog, seed: bytes | None) -> bytes:
     """A snapshot of a projection, which has applied committed batches of that log. `seed` signs it."""
     stamp = log.stamp_at(projection.seq)

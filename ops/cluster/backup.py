@@ -1,12 +1,6 @@
-"""`aulario backup` and `aulario restore`: a copy of a cluster that was checked as a whole, and a cluster made of it.
+"""`aulario backup` and `aulario restore`: make a verified copy of a cluster, and a new cluster from that copy.
 
-    TARGET/log             the committed log
-    TARGET/aulario.toml    the configuration; rooms.csv beside it is its room list, if it has one
-    TARGET/keys/           the keys that are let in, for principals that `aulario init` does not make keys for
-    TARGET/programs/ID     the numbers that a faculty has given to its programs
-    TARGET/complete        how far the copy was checked. Only what it names counts
-
-There are no secret keys in a backup.
+ops.log.backup_directory describes the files of a backup.
 """
 
 from __future__ import annotations
@@ -20,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import click
 
@@ -32,29 +26,24 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load, render
+from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
+from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.datadir import initialise, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.cluster.applications import kinds_of, principals_of
 from ops.cluster.directory import config_in_force, config_path, write_whole
 from ops.cluster.reference import faculty_names
 from ops.log.audit import broken_rules
+from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupMarker, read_marker
+from ops.log.checkpoint_evidence import Evidence, evidence
 from ops.log.child import from_child
 from ops.log.reader import committed, furthest, logs_here, logs_that_ran, opened
 from ops.terminal.exits import INTEGRITY, REFUSED, Stopped
 from ops.terminal.options import DIRECTORY, directory_option
 from ops.terminal.output import count
 
-LOG, PROGRAMS, ROOMS, COMPLETE = "log", "programs", "rooms.csv", "complete"
 BATCHES_AT_ONCE: Final = 1_000
-
-
-class Complete(NamedTuple):
-    """The end of the part of a backup that was checked."""
-
-    cluster_id: str
-    seq: int
-    hash: str
 
 
 @click.command()
@@ -76,9 +65,11 @@ def backup(target: Path, directory: Path) -> None:
     for data in here:
         verify_in_child(data)
     source = from_child(directory, lambda: furthest(logs_that_ran(config, here)))
+    signed = evidence(source, config)  # before the log is copied, so that the copy reaches these checkpoints
     from_child(source, partial(_copy_log, source, target, config.cluster_id))
     _copy_settings(config, directory, target)
     complete = _checked(target / LOG, config.cluster_id)
+    _copy_checkpoints(signed, config, target, complete.seq)
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
     click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
@@ -100,7 +91,7 @@ def restore(target: Path, directory: Path) -> None:
     directory = directory.absolute()
     if directory.exists() and any(directory.iterdir()):
         raise Stopped(f"{directory} is not empty: a backup is restored into a new directory", REFUSED)
-    complete = _complete(target)
+    complete = read_marker(target)
     _checked(target / LOG, complete.cluster_id, complete)
     config = _settings_for(directory, target)
     first = config.server(config.preferred)
@@ -141,16 +132,16 @@ def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
         log.write(Write(some, commit_seq=some[-1].last_seq))
 
 
-def _checked(data: Path, cluster_id: str, complete: Complete | None = None) -> Complete:
+def _checked(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
     """Check the whole copy: its hashes, and the rules of the application. Raises LogDamaged, or Stopped with the first
     broken rule."""
     verify_in_child(data)
 
-    def check() -> tuple[Complete, Sequence[Any]]:
+    def check() -> tuple[BackupMarker, Sequence[Any]]:
         with opened(data) as log:
             end = log.commit_seq() if complete is None else complete.seq
             last = log.batch_at(end)
-            found = Complete(cluster_id, end, "" if last is None else last.hash.hex())
+            found = BackupMarker(cluster_id, end, "" if last is None else last.hash.hex())
             return found, broken_rules(log, commit_seq=end)
 
     found, broken = from_child(data, check)
@@ -168,12 +159,15 @@ def _fill(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
         _append(restored, committed(log, commit_seq=seq))
 
 
-def _complete(target: Path) -> Complete:
-    """Raises Stopped if no backup to that directory was ever complete."""
-    try:
-        return Complete(**json.loads((target / COMPLETE).read_text(encoding="utf-8")))
-    except (FileNotFoundError, ValueError, TypeError):
-        raise Stopped(f"{target} has no complete backup", REFUSED) from None
+def _copy_checkpoints(found: Evidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
+    """Store each server's newest checkpoint up to `end_seq` with its public key, so that the backup can be verified."""
+    newest = {signed.checkpoint.node: signed for signed in found.genuine() if signed.checkpoint.seq <= end_seq}
+    (target / SIGNERS).mkdir(exist_ok=True)
+    for public in AllowList(config.keys).all():
+        if public.signing is not None and public.principal.name in newest:
+            save_allowed(target / SIGNERS, public)
+    for node, signed in newest.items():
+        checkpoint_files.replace(checkpoint_files.head_path(target / LOG, node), [signed], durable=True)
 
 
 # -- what is beside it

@@ -20,8 +20,18 @@ from es.log.verify import verify_in_child
 from es.replication.history import BrokenRule, History
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.cluster.this_machine import is_here, log_elsewhere
+from ops.log.backup_directory import check_marker
 from ops.log.child import from_child
-from ops.log.reader import LOG_DIRECTORY, committed, config_beside, held_by_all, opened, place_of, server_of
+from ops.log.reader import (
+    LOG_DIRECTORY,
+    committed,
+    config_beside,
+    held_by_all,
+    opened,
+    place_of,
+    server_of,
+    standalone_log,
+)
 from ops.log.receipts import RECEIPT, Outcomes, Results, read_results, receipts_beyond
 from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, Stopped
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
@@ -70,12 +80,16 @@ def check(
     Examples:
       aulario audit check --dir cluster
       aulario audit check cluster/server-a -o json
+      aulario audit check /backups/aulario
       aulario audit check --dir cluster --receipts results.jsonl
     """
     not_here: dict[str, str] = {}
-    is_cluster = not data_dirs
     if data_dirs:
         _refuse_misuse(data_dirs)
+    elif (standalone := standalone_log(directory or Path("cluster"), config_file)) is not None:
+        data_dirs = (standalone,)
+    is_cluster = not data_dirs
+    if data_dirs:
         servers = list(_servers_of(data_dirs))
     else:
         directory = (directory or Path("cluster")).absolute()
@@ -211,6 +225,7 @@ def check_logs(
     commit_seqs: dict[Path, int] = {}
     for path in data_dirs:
         with opened(path) as log:
+            check_marker(path, log)
             commit_seqs[path] = max(log.commit_seq(), held)
     longest = max(data_dirs, key=commit_seqs.__getitem__)
     differ_at = first_difference(data_dirs)

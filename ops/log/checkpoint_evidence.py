@@ -10,7 +10,7 @@ from pathlib import Path
 from es.log.checkpoint import SignedCheckpoint, is_signed_by
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.public_keys import PublicKeys
+from nodes.keys.public_keys import PublicKeys, allowed_directory, load_public
 from nodes.replication.checkpoints.files import (
     HEADS_BYTES_MAX,
     HEADS_DIRECTORY,
@@ -20,6 +20,7 @@ from nodes.replication.checkpoints.files import (
     history_path,
     read,
 )
+from ops.log.backup_directory import SIGNERS, backup_containing
 from ops.log.checkpoint_text import Saved, is_forged, read_saved
 from ops.log.reader import server_of
 
@@ -86,7 +87,7 @@ def evidence(
     `keys` and those of the allow-list. Raises Stopped for a file of `against` without checkpoints.
     """
     found = Evidence()
-    _take_keys(found, config, keys)
+    _take_keys(found, data, config, keys)
     _take_history(found, data)
     _take_heads(found, data, BESIDE)
     if config is not None and (own := server_of(data, config)) is not None:
@@ -104,10 +105,12 @@ def evidence(
     return found
 
 
-def _take_keys(found: Evidence, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
+def _take_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
     """Add the public keys. Problems of the allow-list become notes, unless the cluster has no keys."""
     allowed: tuple[PublicKeys, ...] = ()
-    if config is not None:
+    if (backup := backup_containing(data)) is not None:
+        allowed = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
+    elif config is not None:
         allow_list = AllowList(config.keys)
         allowed = allow_list.all()
         found.notes.extend(allow_list.problems if config.security == CURVE else ())

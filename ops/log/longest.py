@@ -1,16 +1,20 @@
-"""Reading the log that commands report from: of the logs on this machine the one that goes furthest."""
+"""Choose and read the log that a command reports from: the one it names, or the cluster's longest on this machine."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from functools import update_wrapper
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import click
 
 from es.errors import LogError
 from es.log.snapshot import Projection
+from nodes.config.cluster import ConfigError
 from ops.log.child import from_child
+from ops.log.log_point import LogPoint
 from ops.log.reader import (
     LOG_DIRECTORY,
     furthest,
@@ -20,49 +24,73 @@ from ops.log.reader import (
     opened,
     place_of,
     read_committed,
+    standalone_log,
 )
 from ops.terminal.options import ClusterOptions, Command, cluster_options
 from ops.terminal.output import time_text
 from ops.terminal.time_zone import zone_name
 
-_Found = TypeVar("_Found")
+_Result = TypeVar("_Result")
 _Projection = TypeVar("_Projection", bound=Projection)
-_Read = Callable[[_Projection], _Found]
+
+
+class LogSource(NamedTuple):
+    """The log to read.
+
+    `note` warns that another log may be longer. Events up to `held` are on every server, so they count as committed
+    even if this log has not recorded that yet.
+    """
+
+    data_dir: Path
+    note: str = ""
+    held: int = 0
+
+    def describe(self, seq: int, ts_us: int | None) -> str:
+        """Return the line that tells users which log was read, and up to which event."""
+        position = "before its first event" if ts_us is None else f"up to {position_text(seq, ts_us)}"
+        return f"from the log in {self.data_dir}, {position}{'; ' if self.note else ''}{self.note}"
+
+
+def position_text(seq: int, ts_us: int) -> str:
+    return f"seq {seq}, {time_text(ts_us)} {zone_name()}"
 
 
 def log_options(command: Command) -> Command:
-    """Give a command the argument DATA_DIR, `--dir` and `--config`, as one parameter `cluster`."""
-    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(cluster_options(command))
+    """Add the argument DATA_DIR and the options `--dir` and `--config`, passed together as the parameter `cluster`."""
+
+    def run(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:
+        if cluster.data_dir is None:
+            cluster = cluster._replace(data_dir=standalone_log(cluster.directory, cluster.config_file))
+        elif cluster.config_file is not None:
+            with suppress(ConfigError):  # only for its time zone: a log can be read without a configuration
+                cluster.configuration()
+        return command(*arguments, cluster=cluster, **options)
+
+    wrapped: Any = cluster_options(update_wrapper(run, command))
+    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(wrapped)  # type: ignore[no-any-return]
 
 
-def from_longest_log(
-    cluster: ClusterOptions, projection: _Projection, read: _Read[_Projection, _Found], *, quiet: bool = False
-) -> _Found:
-    """The result of `read` for a new projection, once that has all committed events of the log in DATA_DIR, or without
-    one, of the cluster's longest log on this machine. Then stderr says which log it was and how far it goes, unless
-    `quiet`. Raises Stopped if there is no log."""
+@contextmanager
+def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
+    """Choose the log in DATA_DIR or, without one, the cluster's longest log on this machine.
 
-    def read_log(data_dir: Path, note: str = "", held: int = 0) -> _Found:
-        read_committed(data_dir, projection, held)
-        found = read(projection)
-        if not quiet:
-            _announce(data_dir, projection.seq, note)
-        return found
-
-    def read_furthest() -> _Found:
-        ran = logs_that_ran(config, here)
-        away = ", ".join(server.name for server in config.servers if server.data not in ran)
-        longest = furthest(ran)
-        if away:
-            return read_log(longest, f"the log of server {away}, which is not here, may go further")
-        return read_log(longest, held=held_by_all(ran))
-
-    if (log := cluster.data_dir) is not None:
-        return from_child(log, lambda: read_log(log, "a server's log on another machine may go further"))
+    If the log cannot be read inside the block, the error also names the other servers' logs. Raise Stopped if there is
+    no log.
+    """
+    if cluster.data_dir is not None:
+        yield LogSource(cluster.data_dir, "a server's log on another machine may go further")
+        return
     config = cluster.configuration()
     here = logs_here(config)
+
+    def choose() -> LogSource:
+        ran = logs_that_ran(config, here)
+        if away := ", ".join(server.name for server in config.servers if server.data not in ran):
+            return LogSource(furthest(ran), f"the log of server {away}, which is not here, may go further")
+        return LogSource(furthest(ran), held=held_by_all(ran))
+
     try:
-        return from_child(place_of(here), read_furthest)
+        yield from_child(place_of(here), choose)
     except (LogError, PermissionError) as error:
         others = f": to read another server's log, name its directory ({', '.join(map(str, here))})" if here[1:] else ""
         if isinstance(error, PermissionError):
@@ -70,8 +98,28 @@ def from_longest_log(
         raise type(error)(f"{error}{others}") from None
 
 
-def _announce(data_dir: Path, seq: int, note: str) -> None:
-    with opened(data_dir) as log:
-        batch = log.batch_at(seq)
-    last = "which is empty" if batch is None else f"up to seq {seq}, {time_text(batch.ts_us)} {zone_name()}"
-    click.echo(f"from the log in {data_dir}, {last}{'; ' if note else ''}{note}", err=True)
+def from_longest_log(
+    cluster: ClusterOptions,
+    projection: _Projection,
+    read: Callable[[_Projection], _Result],
+    *,
+    quiet: bool = False,
+    at: LogPoint | None = None,
+) -> _Result:
+    """Apply the committed events of `longest_log` to an empty projection, and return `read(projection)`.
+
+    With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the position
+    on stderr.
+    """
+
+    def read_log() -> _Result:
+        read_committed(source.data_dir, projection, source.held, at)
+        result = read(projection)
+        if not quiet:
+            with opened(source.data_dir) as log:
+                last = log.batch_at(projection.seq)
+            click.echo(source.describe(projection.seq, None if last is None else last.ts_us), err=True)
+        return result
+
+    with longest_log(cluster) as source:
+        return from_child(source.data_dir, read_log)

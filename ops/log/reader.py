@@ -12,13 +12,15 @@ from typing import Any, TypeVar
 import click
 
 from es.codec import Batch
-from es.errors import LogMissing
+from es.errors import LogDamaged, LogMissing
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from es.log.snapshot import Projection, SnapshotUnusable, catch_up
+from es.log.snapshot import Projection, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.directory import config_in_force, config_path
 from ops.cluster.this_machine import log_elsewhere
+from ops.log.backup_directory import LOG, backup_containing, is_backup
+from ops.log.log_point import LogPoint
 from ops.terminal.exits import UNREACHABLE, Stopped
 from ops.terminal.time_zone import show_times_in
 
@@ -26,8 +28,11 @@ _Projection = TypeVar("_Projection", bound=Projection)
 
 
 class LogDirectory(click.Path):
-    """An argument that names a data directory with a log. Anything else is wrong usage, with one exception: if the
-    directory belongs to a server, by the configuration beside it, its log is lost (LogMissing)."""
+    """An argument that names a data directory or a backup; its value is the directory that contains the log.
+
+    A directory without a log is a usage error, unless it belongs to a server or a backup: then the log has been lost,
+    and LogMissing is raised.
+    """
 
     def __init__(self) -> None:
         super().__init__(exists=True, file_okay=False, path_type=Path)
@@ -39,21 +44,39 @@ class LogDirectory(click.Path):
             if value:
                 _refuse_lost(Path(os.fsdecode(value)))
             raise
+        if is_backup(path):
+            path /= LOG
         if not (path / DATA_FILE).exists():
             _refuse_lost(path)
-            self.fail(f"there is no log in {path}", param, ctx)
+            servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
+            self.fail(f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
+                      param, ctx)  # fmt: skip
         with suppress(ConfigError):  # a log can be read without a configuration
             show_times_in(beside.time_zone if (beside := config_beside(path)) else None)
         return path
 
 
 def _refuse_lost(path: Path) -> None:
-    """Raises LogMissing if that is a server's directory; there is no log in it."""
+    """Raise LogMissing if `path`, which contains no log, is the data directory of a server or a backup."""
+    if backup_containing(path) is not None:
+        raise LogMissing(f"there is no log in {path}: the backup is incomplete")
     if server_of(path, config_beside(path)) is not None:
         raise LogMissing(f"there is no log in {path}, the data directory of a server")
 
 
 LOG_DIRECTORY = LogDirectory()
+
+
+def is_standalone_log(directory: Path) -> bool:
+    """Return whether a directory is a backup or a single data directory, rather than a cluster's directory."""
+    return is_backup(directory) or (os.path.exists(directory / DATA_FILE) and not config_path(directory).exists())
+
+
+def standalone_log(directory: Path, config_file: Path | None) -> Path | None:
+    """Return the log's directory if `--dir` or `--config` names a backup or a data directory, otherwise None."""
+    named = directory if config_file is None else config_file.parent
+    is_log = is_standalone_log(named) if config_file is None else is_backup(named)
+    return LOG_DIRECTORY.convert(named, None, None) if is_log else None
 
 
 def config_beside(data_dir: Path) -> ClusterConfig | None:
@@ -78,14 +101,43 @@ def opened(path: Path) -> Iterator[LmdbLog]:
         log.close()
 
 
-def read_committed(data_dir: Path, projection: _Projection, held: int = 0) -> _Projection:
-    """A new projection after the committed events of the log in a data directory, or up to `held` if more are known to
-    be committed. It begins with the server's snapshot. No signature is checked: neither is that of the log."""
+def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: LogPoint | None = None) -> _Projection:
+    """Apply the events of a log up to `end_of_reading` to an empty projection, and return the projection.
+
+    Start from the server's snapshot unless it is newer than that. Signatures are not checked.
+    """
     with opened(data_dir) as log:
+        end_seq = end_of_reading(log, held, at)
         with suppress(SnapshotUnusable):
-            SnapshotFiles(data_dir, ()).restore(projection, log)
-        catch_up(projection, log, max(held, log.commit_seq()))
+            snapshot = SnapshotFiles(data_dir, ()).read(projection)
+            if snapshot.seq <= end_seq and snapshot.is_of(log):
+                restore(projection, snapshot)
+        for batch in batches_until(log, projection.seq + 1, end_seq):
+            projection.apply(batch)
     return projection
+
+
+def end_of_reading(log: LmdbLog, held: int = 0, at: LogPoint | None = None) -> int:
+    """Return the last event to read: the one at `at`, or else the commit point, or `held` if that is higher."""
+    commit_seq = max(held, log.commit_seq())
+    return commit_seq if at is None else at.resolve(log, commit_seq)
+
+
+def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
+    """Yield the batches from the one that starts at `from_seq` up to exactly the event `end_seq`.
+
+    If that event is inside a batch, the batch is cut after it but keeps its hash. Later batches are not decoded, so a
+    damaged log can be read up to the damage. Raise LogDamaged.
+    """
+    if from_seq > end_seq:
+        return
+    for batch in log.batches(from_seq):
+        if batch.last_seq >= end_seq:
+            yield batch._replace(entries=batch.entries[: end_seq - batch.first_seq + 1], last_seq=end_seq)
+            return
+        from_seq = batch.last_seq + 1
+        yield batch
+    raise LogDamaged(f"the log is damaged: the event at seq {from_seq} is missing")
 
 
 def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) -> Iterator[Batch]:

@@ -18,6 +18,7 @@ from es.log.verify import Report, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.applications import projections_of
+from ops.log.backup_directory import check_marker
 from ops.log.checkpoint_evidence import Evidence
 from ops.log.checkpoint_text import is_forged
 from ops.log.reader import opened, server_of
@@ -67,6 +68,7 @@ def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verif
     report = verify_in_child(data)
     genuine = found.genuine()
     with opened(data) as log:
+        check_marker(data, log)
         missing, emptied = _history(log, found, genuine)
         agreed = tuple(_agreeing(log, genuine))
         own, node, findings = server_of(data, config), log.identity.node, list[str]()

@@ -10,6 +10,7 @@ import click
 
 from nodes.keys.public_keys import PublicKeys
 from ops.cluster.public_key_file import PUBLIC_KEY_FILE
+from ops.log.backup_directory import backup_containing
 from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain
 from ops.log.child import from_child
@@ -69,9 +70,11 @@ def checkpoint(data_dir: Path, output: str) -> None:
     """
     node = from_child(data_dir, partial(_node_of, data_dir))
     found = evidence(data_dir, config_beside(data_dir))
-    signed = [one for one in found.genuine() or found.held if one.checkpoint.node == node]
+    is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
+    signed = [one for one in found.genuine() or found.held if is_backup or one.checkpoint.node == node]
     if not signed:
-        raise Stopped(f"server {node} has signed no checkpoint of the log in {data_dir}", REFUSED)
+        signer = "a server" if is_backup else f"server {node}"
+        raise Stopped(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
     newest = max(signed, key=lambda one: one.checkpoint.seq)
     plain = to_plain(newest, found.key_of(newest))
     print_rows([plain], tuple(plain), output)

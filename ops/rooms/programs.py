@@ -9,8 +9,8 @@ from typing import Any, Final
 import click
 
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.allocations import require_term
-from ops.terminal.options import NAME, ClusterOptions
+from ops.rooms.default_term import default_term, require_term, term_option
+from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.campus import Campus
 from projections.rooms.catalog import LAB
@@ -37,7 +37,7 @@ def program() -> None:
 
 @program.command("list")
 @log_options
-@click.option("--term", type=NAME, help="In which term (default: the configured one).")
+@term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def list_programs(
     cluster: ClusterOptions, term: str | None, output: str
@@ -53,12 +53,11 @@ def list_programs(
       aulario program list --dir cluster
       aulario program list --term 2026-1 -o xlsx > programs.xlsx
     """
-    wanted = cluster.configuration().term if term is None else term
 
     def programs(past: Chronicle) -> Sequence[Mapping[str, Any]]:
         if term is not None:
             require_term(term, past.terms)
-        return _rows(past, wanted)
+        return _rows(past, default_term(cluster, past.terms) if term is None else term)
 
     rows = from_longest_log(cluster, Chronicle(), programs)
     if output != JSON:

@@ -8,9 +8,10 @@ from typing import Any
 import click
 
 from nodes.rooms.catalog_file import configured_catalog
+from ops.log.log_point import LogPoint, at_option
 from ops.log.longest import from_longest_log, log_options
+from ops.rooms.default_term import config_of_log, default_term, require_term, term_option
 from ops.rooms.when import hours_typed
-from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.campus import CLOSED, FREE, Campus, RoomState, Tenant
@@ -28,7 +29,8 @@ COLUMNS = (
 
 @click.command("list")
 @log_options
-@click.option("--term", type=NAME, help="Of which term (default: the configured one).")
+@at_option
+@term_option
 @click.option("--free", is_flag=True, help="Only rooms that can be had.")
 @click.option("--taken", is_flag=True, help="Only rooms that somebody has, or that are held for somebody.")
 @click.option("--when", metavar="HOURS", help="As they are at these hours of the week: 'Tu 10-12'.")
@@ -38,6 +40,7 @@ COLUMNS = (
 @output_option(TABLE, JSON, CSV, XLSX)
 def list_rooms(
     cluster: ClusterOptions,
+    at: LogPoint | None,
     term: str | None,
     free: bool,
     taken: bool,
@@ -56,16 +59,20 @@ def list_rooms(
     Examples:
       aulario room list --free --seats 45 --need projector
       aulario room list --free --when "Tu 10-12"
+      aulario room list --taken --at "2026-08-03 14:30"
       aulario room list --term 2026-1 --taken -o xlsx > taken.xlsx
     """
     if free and taken:
         raise click.UsageError("give either --free or --taken")
-    hours, config = hours_typed(when), cluster.configuration()
-    wanted = config.term if term is None else term
+    hours = hours_typed(when)
 
-    def rooms(past: Chronicle) -> Sequence[Mapping[str, Any]] | None:
-        if wanted not in past.terms:
-            return None
+    def rooms(past: Chronicle) -> Sequence[Mapping[str, Any]]:
+        wanted = default_term(cluster, past.terms) if term is None else term
+        # Today's configuration says nothing about the rooms at an earlier point.
+        config = config_of_log(cluster) if wanted not in past.terms and at is None else None
+        if config is not None and wanted in (config.term, *(config.terms or ())):
+            return [_row(RoomState(room, FREE), None) for room in configured_catalog(config).rooms]
+        require_term(wanted, past.terms)
         single, tenants = Campus(past).rooms(wanted, hours=hours), Campus(past).tenants(wanted)
         catalog = past.terms[wanted].catalog
         joined = [room for room in catalog.offered if room.parts]
@@ -76,11 +83,7 @@ def list_rooms(
             for state in states for number in _holders(state, tenants, hours)
         ]  # fmt: skip
 
-    found = from_longest_log(cluster, Chronicle(), rooms)
-    if found is None:
-        if wanted not in (config.term, *(config.terms or ())):
-            raise Stopped(f"there is no term {wanted}", USAGE)
-        found = [_row(RoomState(room, FREE), None) for room in configured_catalog(config).rooms]
+    found = from_longest_log(cluster, Chronicle(), rooms, at=at)
     chosen = [
         row for row in found
         if (not free or row["state"] == FREE)

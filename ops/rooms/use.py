@@ -8,9 +8,9 @@ from typing import Any, Final
 import click
 
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.allocations import require_term
+from ops.rooms.default_term import default_term, require_term, term_option
 from ops.rooms.when import hours_typed
-from ops.terminal.options import NAME, ClusterOptions
+from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, print_rows
 from projections.rooms.chronicle import Chronicle
 from projections.rooms.use import Use, Uses
@@ -38,7 +38,7 @@ def _rounded(value: float) -> float:
 @click.option("--by", type=click.Choice(BY), default=BUILDING, show_default=True, help="What has a line of its own.")
 @click.option("--when", metavar="HOURS", default="Mon-Fri 8-20", show_default=True,
               help="The hours at which rooms could be used.")  # fmt: skip
-@click.option("--term", type=NAME, help="In which term (default: the configured one).")
+@term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def use(
     cluster: ClusterOptions,
@@ -59,9 +59,10 @@ def use(
       aulario room use
       aulario room use --by faculty --when "Mon-Sat 7-22" -o xlsx > use.xlsx
     """
-    hours, wanted = hours_typed(when), cluster.configuration().term if term is None else term
+    hours = hours_typed(when)
 
     def read(past: Chronicle) -> tuple[Use, Sequence[Mapping[str, Any]]]:
+        wanted = default_term(cluster, past.terms) if term is None else term
         require_term(wanted, past.terms)
         uses = Uses(past, wanted, hours)
         return uses.whole(), list(_rows(uses, by))

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from pathlib import Path
 from typing import Any, Final
 
 import click
 
-from ops.log.longest import from_longest_log
-from ops.rooms.allocations import require_term
+from ops.log.log_point import LogPoint, at_option
+from ops.log.longest import from_longest_log, log_options
+from ops.log.reader import LOG_DIRECTORY, is_standalone_log
 from ops.rooms.calendar_file import calendar_file
+from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.exits import USAGE, Stopped
-from ops.terminal.options import DATE, NAME, ClusterOptions, cluster_options
+from ops.terminal.options import DATE, NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.chronicle import Chronicle
 from projections.rooms.hours import DAYS, clock
@@ -26,15 +29,17 @@ COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group",
 
 @click.command()
 @click.argument("room", type=NAME, required=False)
+@log_options
+@at_option
 @click.option("--building", type=NAME, help="The rooms of this building.")
 @click.option("--program", type=NAME, help="The rooms of this program.")
-@click.option("--term", type=NAME, help="In which term (default: the configured one).")
+@term_option
 @click.option("--from", "first", type=DATE, metavar="DATE", help="With -o ics: the term's first day, 2026-08-03.")
 @click.option("--to", "last", type=DATE, metavar="DATE", help="With -o ics: its last day.")
-@cluster_options
 @output_option(TABLE, JSON, CSV, XLSX, ICS)
 def week(
     room: str | None,
+    at: LogPoint | None,
     building: str | None,
     program: str | None,
     term: str | None,
@@ -53,6 +58,7 @@ def week(
     \b
     Examples:
       aulario room week A-101
+      aulario room week A-101 /backups/aulario --at 2026-08-03
       aulario room week --building "Bloque A" -o xlsx > week.xlsx
       aulario room week --program "Cálculo I" -o ics --from 2026-08-03 --to 2026-11-28 > calculo.ics
     """
@@ -60,14 +66,16 @@ def week(
         raise click.UsageError("--from and --to are for calendar files: -o ics")
     if output == ICS and (first is None or last is None or first > last):
         raise click.UsageError("a calendar file needs the term's first and last day: --from 2026-08-03 --to 2026-11-28")
-    wanted = cluster.configuration().term if term is None else term
+    if room is not None and cluster.data_dir is None and is_standalone_log(Path(room)):  # DATA_DIR without ROOM
+        room, cluster = None, cluster._replace(data_dir=LOG_DIRECTORY.convert(room, None, None))
 
     def read(past: Chronicle) -> tuple[Sequence[Mapping[str, Any]], str]:
+        wanted = default_term(cluster, past.terms) if term is None else term
         meetings = _week(past, wanted, room, building, program)
         calendar = "" if first is None or last is None else calendar_file(past, meetings, first.date(), last.date())
         return [row_of(one) for one in meetings], calendar
 
-    rows, calendar = from_longest_log(cluster, Chronicle(), read)
+    rows, calendar = from_longest_log(cluster, Chronicle(), read, at=at)
     if output == ICS:
         click.echo(calendar.encode(), nl=False)
     elif output == TABLE:

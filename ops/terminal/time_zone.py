@@ -26,6 +26,13 @@ def local(ts_us: int) -> datetime:
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC).astimezone(_configured)
 
 
+def with_zone(time: datetime) -> datetime:
+    """Interpret a naive time in the display zone. Return an aware time unchanged."""
+    if time.tzinfo is not None:
+        return time
+    return time.astimezone() if _configured is None else time.replace(tzinfo=_configured)
+
+
 def zone_name() -> str:
     """The name of the zone: `America/Bogota`, or `-05` if the machine does not know its place."""
     if _configured is not None:

@@ -1,25 +1,35 @@
-"""All allocations that were ever confirmed (A17), and the terms that they belong to."""
+"""Confirmed allocations by term, the history of each room, and the changes since an event (A17)."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby
+from dataclasses import replace
+from functools import cached_property
+from itertools import groupby, pairwise
 from operator import attrgetter
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from projections.rooms import chronicle
-from projections.rooms.allocations import CLOSED, CONFIRMED, RELEASED, Allocation
+from projections.rooms.allocations import CLOSED, MOVED, RELEASED, Allocation
 from projections.rooms.chronicle import RESULTS, Chronicle
 from projections.rooms.chronicle_records import Move
+from projections.rooms.events import faculty_actor
 from projections.rooms.inventory import corrected
 from projections.rooms.policy import Selection
+from projections.rooms.term_rooms import TermRooms
+
+ADDED: Final = "added"
+RENAMED: Final = "renamed"
+_NO_ROOMS: Final = Selection((), (), ())
 
 
 class TermUse(NamedTuple):
-    """A term and what was given in it. `opened` and `closed` are log times in µs. `allocations` do not count what was
-    given back; `classrooms` and `labs` are their single rooms. `totals` are the single rooms of the term, in the order
-    of `catalog.KINDS`."""
+    """A term and the totals of its allocations, without released ones.
+
+    `opened` and `closed` are log times in µs. `classrooms` and `labs` count allocated single rooms; `totals` counts all
+    single rooms of the term, in the order of `catalog.KINDS`.
+    """
 
     opened: int
     closed: int | None
@@ -30,76 +40,231 @@ class TermUse(NamedTuple):
     totals: tuple[int, int]
 
 
+class AllocationChange(NamedTuple):
+    """The difference in one allocation's rooms between two events.
+
+    change          added, moved, renamed, released (some or all rooms) or closed (with its term)
+    before, after   room ids, as the rooms were named at the time
+    changed, ...    the log time in µs, sequence number, actor and reason of the last event that changed them
+    """
+
+    allocation: Allocation
+    change: str
+    before: Sequence[str]
+    after: Sequence[str]
+    changed: int
+    changed_seq: int
+    changed_by: str | None
+    change_reason: str | None
+
+
+class _Stage(NamedTuple):
+    """The rooms that an allocation has from the event `seq` until its next stage."""
+
+    seq: int
+    rooms: Selection
+
+    @property
+    def positions(self) -> tuple[int, ...]:
+        return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
+
+    def names(self, term: TermRooms) -> tuple[str, ...]:
+        return term.catalog_at(self.seq).names(self.positions)
+
+    def overlapping(self, term: TermRooms, room: int) -> set[int]:
+        """Return the positions that share a single room with the position `room`, which may be a joined room."""
+        bits, wanted = term.catalog_at(self.seq).bits, term.catalog.bits[room]
+        return {position for position in self.positions if position == room or bits[position] & wanted}
+
+
 class AllocationHistory:
-    """Answers questions from a chronicle."""
+    """Query the allocations in a request history. Create a new query after more events have been applied."""
 
     def __init__(self, past: Chronicle) -> None:
-        self._past = past
+        self._history = past
         self._moves: defaultdict[int, list[Move]] = defaultdict(list)
         for move in past.moves:
             self._moves[move.row].append(move)
 
     def all(self) -> Iterator[Allocation]:
-        """All allocations: term by term, in the order in which they were confirmed."""
-        for name in self._past.terms:
+        """Yield all allocations, term by term, in the order in which they were confirmed."""
+        for name in self._history.terms:
             yield from self.of(name)
 
-    def of(self, term: str) -> Iterator[Allocation]:
-        """The allocations of a term, in the order in which they were confirmed."""
-        return map(self._allocation, sorted(self._rows()[term], key=self._past.answered.__getitem__))
+    def of(self, term: str, room: str | None = None) -> Iterator[Allocation]:
+        """Yield a term's allocations in the order in which they were confirmed, each with its latest rooms.
+
+        With `room`, yield only those whose latest rooms include it, a part of it, or a joined room that contains it.
+        """
+        rows = self._rows.get(term, ())
+        if room is not None:
+            rooms = self._history.terms[term]
+            if (position := rooms.position_of(room)) is None:
+                return iter(())
+            rows = [row for row in rows if self._stages(row)[-1].overlapping(rooms, position)]
+        return map(self._allocation, rows)
+
+    def room_history(self, term: str, room: str) -> Sequence[Allocation]:
+        """Return one entry for each period in which an allocation had a room, in the order in which they began.
+
+        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period, and the entry lists only rooms
+        that the allocation had throughout it. Joined rooms and their parts count as in `of`.
+        """
+        rooms = self._history.terms[term]
+        if (position := rooms.position_of(room)) is None:
+            return []
+        periods: list[Allocation] = []
+        for row in self._rows.get(term, ()):
+            stages = self._stages(row)
+            held = [stage.overlapping(rooms, position) for stage in stages]
+            spans: dict[tuple[int, int], int] = {}
+            for one in sorted(set().union(*held)):
+                for is_held, run in groupby(range(len(stages)), key=[one in then for then in held].__getitem__):
+                    if is_held:
+                        indexes = list(run)
+                        spans.setdefault((indexes[0], indexes[-1]), one)
+            periods += [self._period(row, stages, first, last, one) for (first, last), one in spans.items()]
+        return sorted(periods, key=attrgetter("seq"))
+
+    def changes(
+        self, term: str, since_seq: int, room: str | None = None, *, every_step: bool = False
+    ) -> Sequence[AllocationChange]:
+        """Return the net change of each allocation of a term after the event `since_seq`, in the order of events.
+
+        With `every_step`, return each change separately, including those that were undone later. With `room`, return
+        only changes that affect that room.
+        """
+        rooms = self._history.terms[term]
+        position = None if room is None else rooms.position_of(room)
+        if room is not None and position is None:
+            return []
+        changes = []
+        for row in self._rows.get(term, ()):
+            timeline = self._timeline(row, rooms)
+            steps = timeline[sum(stage.seq <= since_seq for stage in timeline) - 1 :]
+            for before, after in pairwise(steps) if every_step else [(steps[0], steps[-1])]:
+                if _named(before, rooms, position) != _named(after, rooms, position):
+                    changes.append(self._change(row, rooms, before, after))
+        return sorted(changes, key=attrgetter("changed_seq"))
 
     def use(self) -> Mapping[str, TermUse]:
-        """All terms by name, in the order in which they were opened."""
-        past, rows, released = self._past, self._rows(), RESULTS.index(chronicle.RELEASED)
-        found = {}
-        for name, term in past.terms.items():
+        """Return the totals of all terms by name, in the order in which they were opened."""
+        history, released = self._history, RESULTS.index(chronicle.RELEASED)
+        totals = {}
+        for name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
-            stood = [self._rooms(row) for row in rows[name] if past.result[row] != released]
-            closing = None if closed_seq is None else past.note(closed_seq)
-            found[name] = TermUse(
-                opened=past.ts_us(term.opened_seq),
-                closed=None if closed_seq is None else past.ts_us(closed_seq),
-                closed_by=closing and closing.actor,
-                allocations=len(stood),
-                classrooms=sum(catalog.singles(one.classrooms + one.mobile) for one in stood),
-                labs=sum(catalog.singles(one.labs) for one in stood),
+            kept = [self._stages(row)[-1].rooms for row in self._rows.get(name, ()) if history.result[row] != released]
+            totals[name] = TermUse(
+                opened=history.ts_us(term.opened_seq),
+                closed=None if closed_seq is None else history.ts_us(closed_seq),
+                closed_by=None if closed_seq is None else self._cause(closed_seq)[0],
+                allocations=len(kept),
+                classrooms=sum(catalog.singles(rooms.classrooms + rooms.mobile) for rooms in kept),
+                labs=sum(catalog.singles(rooms.labs) for rooms in kept),
                 totals=(catalog.total - catalog.labs_total, catalog.labs_total),
             )
-        return found
+        return totals
 
+    @cached_property
     def _rows(self) -> Mapping[str, Sequence[int]]:
-        """The rows of all allocations, by their terms. A proposal that ended with its term was none."""
-        past, rows = self._past, defaultdict[str, list[int]](list)
+        """The rows of all allocations by term, in order of confirmation. A hold that ended with its term is not one."""
+        history, rows = self._history, defaultdict[str, list[int]](list)
         confirmed, released, closed = map(RESULTS.index, (chronicle.CONFIRMED, chronicle.RELEASED, chronicle.CLOSED))
-        for row, result in enumerate(past.result):
-            if result in (confirmed, released) or (result == closed and past.answered[row] != past.ended[row]):
-                rows[past.wish_of(row).term].append(row)
-        return rows
+        for row, result in enumerate(history.result):
+            if result in (confirmed, released) or (result == closed and history.answered[row] != history.ended[row]):
+                rows[history.wish_of(row).term].append(row)
+        return {term: sorted(of_term, key=history.answered.__getitem__) for term, of_term in rows.items()}
 
-    def _rooms(self, row: int) -> Selection:
-        """The positions of the rooms that a request has, or had last."""
-        rooms = self._past.chosen(row)
+    def _stages(self, row: int) -> Sequence[_Stage]:
+        """Return an allocation's rooms at its confirmation and after each correction."""
+        stages = [_Stage(self._history.answered[row], self._history.chosen(row))]
         if row in self._moves:
-            term = self._past.terms[self._past.wish_of(row).term]
+            term = self._history.terms[self._history.wish_of(row).term]
             for seq, moves in groupby(self._moves[row], key=attrgetter("seq")):
-                rooms = corrected(term.catalog_at(seq), rooms, {move.room: move.to for move in moves})
-        return rooms
+                targets = {move.room: move.to for move in moves}
+                stages.append(_Stage(seq, corrected(term.catalog_at(seq), stages[-1].rooms, targets)))
+        return stages
+
+    def _timeline(self, row: int, term: TermRooms) -> Sequence[_Stage]:
+        """Return the stages of an allocation, with an empty one before and after them and one for each renaming."""
+        stages = [_Stage(0, _NO_ROOMS), *self._stages(row)]
+        if ended_seq := self._history.ended[row]:
+            stages.append(_Stage(ended_seq, _NO_ROOMS))
+        for seq in term.relisted_seqs:
+            index = sum(stage.seq < seq for stage in stages)
+            relisted = _Stage(seq, stages[index - 1].rooms)
+            if relisted.names(term) != stages[index - 1].names(term):
+                stages.insert(index, relisted)
+        return stages
+
+    def _cause(self, seq: int) -> tuple[str, str | None]:
+        """Return the actor and the reason of an event that began, changed or ended allocations."""
+        history = self._history
+        if (note := history.note(seq)) is not None:
+            return note.actor, dict(note.body).get("reason")
+        row = history.subjects[seq - 1]
+        return history.release(row) if seq == history.ended[row] else (faculty_actor(history.asker_of(row)[0]), None)
 
     def _allocation(self, row: int) -> Allocation:
-        past, wish, asker = self._past, self._past.wish_of(row), self._past.asker_of(row)
-        seq, ended_seq, program = past.answered[row], past.ended[row], past.program_of(row)
-        classrooms, labs, mobile = (list(past.terms[wish.term].catalog.names(rooms)) for rooms in self._rooms(row))
-        fit = wish.fit.told() if wish.fit else {}
-        state, ended_by, reason = CONFIRMED, None, None
-        if RESULTS[past.result[row]] == chronicle.RELEASED:
-            state, (ended_by, reason) = RELEASED, past.release(row)
-        elif ended_seq and (closing := past.note(ended_seq)):
-            state, ended_by = CLOSED, closing.actor
-        return Allocation(
-            wish.term, asker.faculty_id, past.faculties[asker.faculty_id], asker.program_id, program,
-            past.transaction_id(row), classrooms, labs, mobile,
-            past.ts_us(seq), past.epoch(seq), seq, past.hash_of(seq).hex(),
-            state, past.ts_us(ended_seq) if ended_seq else None, ended_by, reason,
-            asked_as=None if asker.program == program else asker.program,
-            hours=fit.get("hours", ()), group=fit.get("group"), weeks=fit.get("weeks", ()),
+        history = self._history
+        request, requester, program = history.wish_of(row), history.asker_of(row), history.program_of(row)
+        seq, stages, names = history.answered[row], self._stages(row), history.terms[request.term].catalog.names
+        classrooms, labs, mobile = stages[-1].rooms
+        allocation = Allocation(
+            request.term, requester.faculty_id, history.faculties[requester.faculty_id], requester.program_id, program,
+            history.transaction_id(row), list(names(classrooms)), list(names(labs)), list(names(mobile)),
+            history.ts_us(seq), history.epoch(seq), seq, history.hash_of(seq).hex(),
         )  # fmt: skip
+        if requester.program != program:
+            allocation.asked_as = requester.program
+        if request.fit:
+            fit = request.fit.told()
+            allocation.hours, allocation.weeks = fit.get("hours", ()), fit.get("weeks", ())
+            allocation.group = fit.get("group")
+        if len(stages) > 1:
+            allocation.corrected = history.ts_us(stages[-1].seq)
+        if ended_seq := history.ended[row]:
+            allocation.state = RELEASED if RESULTS[history.result[row]] == chronicle.RELEASED else CLOSED
+            allocation.ended = history.ts_us(ended_seq)
+            allocation.ended_by, allocation.reason = self._cause(ended_seq)
+        return allocation
+
+    def _period(self, row: int, stages: Sequence[_Stage], first: int, last: int, position: int) -> Allocation:
+        """Describe the period from stage `first` to stage `last`, in which an allocation had the room at `position`."""
+        history, seq = self._history, stages[first].seq
+        catalog = history.terms[history.wish_of(row).term].catalog
+        throughout = set(stages[first].positions).intersection(*(stage.positions for stage in stages[first : last + 1]))
+        classrooms, labs, mobile = ([catalog.ids[one] for one in kind if one in throughout] for kind in stages[last][1])
+        period = replace(
+            self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile, corrected=None,
+            confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
+        )  # fmt: skip
+        end_seq = stages[last + 1].seq if last + 1 < len(stages) else None
+        for move in self._moves.get(row, ()):
+            if (move.seq, move.to) == (seq, position):
+                period.moved_from = catalog.ids[move.room]
+            elif (move.seq, move.room) == (end_seq, position):
+                period.state, period.ended = RELEASED if move.to is None else MOVED, history.ts_us(move.seq)
+                period.moved_to = None if move.to is None else catalog.ids[move.to]
+                period.ended_by, period.reason = self._cause(move.seq)
+        return period
+
+    def _change(self, row: int, term: TermRooms, before: _Stage, after: _Stage) -> AllocationChange:
+        old, new = set(before.positions), set(after.positions)
+        if not old:
+            change = ADDED
+        elif after.seq == term.closed_seq:
+            change = CLOSED
+        else:
+            change = RENAMED if new == old else RELEASED if new < old else MOVED
+        return AllocationChange(
+            self._allocation(row), change, before.names(term), after.names(term),
+            self._history.ts_us(after.seq), after.seq, *self._cause(after.seq),
+        )  # fmt: skip
+
+
+def _named(stage: _Stage, term: TermRooms, room: int | None) -> Mapping[int, str]:
+    """Return the names of a stage's rooms by position: all of them, or those that overlap the position `room`."""
+    ids = term.catalog_at(stage.seq).ids
+    positions = stage.positions if room is None else stage.overlapping(term, room)
+    return {position: ids[position] for position in positions}

@@ -13,7 +13,9 @@ from projections.rooms.catalog import CLASSROOM, LAB
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
 CLOSED: Final = "closed"
-"""The states of an allocation: it stands, it was given back, or it ended with its term."""
+"""The states of an allocation: in force, released, or ended with its term."""
+MOVED: Final = "moved"
+"""The state of a period in a room's history that ended when the allocation was moved to another room."""
 
 Transaction = tuple[int, str]
 """Faculty id and transaction id, which may be used again once its term is closed (A10)."""
@@ -32,6 +34,8 @@ class Allocation:
     hours                      when the program has the rooms; empty for the whole week
     weeks                      the weeks of the term in which it has them; empty for all
     group                      what the rooms are for inside the program, None if the request did not say
+    corrected                  the time of the last correction of the rooms, None if there was none
+    moved_from, moved_to       only in a room's history: the rooms before and after the period, if it was moved
     """
 
     term: str
@@ -55,6 +59,9 @@ class Allocation:
     hours: Sequence[str] = ()
     group: str | None = None
     weeks: Sequence[str] = ()
+    corrected: int | None = None
+    moved_from: str | None = None
+    moved_to: str | None = None
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
         """Replace or take away some rooms, by their ids. A room that serves as a lab may be of either kind."""
@@ -130,6 +137,7 @@ class Allocations:
                     moved.setdefault(_transaction(change), {})[change["room"]] = change
                 for transaction, changes in moved.items():
                     self._standing[transaction].move(changes)
+                    self._standing[transaction].corrected = event["ts"]
             case "TermClosed":
                 self._close(self.terms[body["term"]], event)
             case "FacultyRegistered":

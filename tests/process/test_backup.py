@@ -13,7 +13,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from tests.process.reader import Shown, alike, shown_in
+from tests.process.reader import Shown, alike, is_signed, shown_in
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, cluster, spawn, wait_for
 
 BackedUp = tuple[Path, list[dict[str, object]]]
@@ -64,6 +64,22 @@ def test_a_backup_becomes_a_cluster_that_serves(backed_up: BackedUp, tmp_path: P
         ask(restored, "Química")
         restored.wait_in_sync()
     assert aulario("audit", "check", "--dir", tmp_path / "new").returncode == 0
+
+
+def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: RunningCluster, tmp_path: Path) -> None:
+    ask(running, "Signed")
+    wait_for(lambda: all(is_signed(server.http) for server in running.config.servers), "signed logs")
+    target = tmp_path / "target"
+
+    def verified_to_the_end() -> bool:
+        assert aulario("backup", target, "--dir", running.directory).returncode == 0
+        result = aulario("log", "verify", target, "-o", "json")
+        return result.returncode == 0 and json.loads(result.stdout)["unsigned_events"] == 0
+
+    wait_for(verified_to_the_end, "a backup with the newest checkpoint")
+    assert aulario("log", "checkpoint", target).returncode == 0
+    shutil.rmtree(target / "signers")
+    assert aulario("log", "verify", target).returncode == 1
 
 
 def test_a_flipped_bit_is_refused(backed_up: BackedUp, tmp_path: Path) -> None:

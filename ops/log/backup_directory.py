@@ -1,0 +1,63 @@
+"""The layout of a directory written by `aulario backup`.
+
+    log/           the committed log; `log/heads` has signed checkpoints of it
+    aulario.toml   the configuration
+    rooms.csv      the configured room list, if there is one
+    keys/          allowed public keys, except those that `aulario restore` generates
+    signers/       the servers' public keys, to verify the checkpoints
+    programs/ID    the program ids that a faculty has assigned
+    complete       the last event that was copied and verified; written last
+
+A backup contains no secret keys.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from es.log.base import EventLog
+from es.log.lmdb_log import damage_in
+from ops.terminal.exits import REFUSED, Stopped
+
+LOG: Final = "log"
+ROOMS: Final = "rooms.csv"
+SIGNERS: Final = "signers"
+PROGRAMS: Final = "programs"
+COMPLETE: Final = "complete"
+
+
+class BackupMarker(NamedTuple):
+    """The contents of the file `complete`: the last verified event and the hash of its batch, in hex."""
+
+    cluster_id: str
+    seq: int
+    hash: str
+
+
+def is_backup(directory: Path) -> bool:
+    return (directory / COMPLETE).is_file() and (directory / "aulario.toml").is_file()
+
+
+def backup_containing(data_dir: Path) -> Path | None:
+    """Return the backup whose log is in `data_dir`, or None for any other data directory."""
+    return data_dir.parent if data_dir.name == LOG and is_backup(data_dir.parent) else None
+
+
+def read_marker(backup: Path) -> BackupMarker:
+    """Return the marker of a backup. Raise Stopped if no backup to this directory has finished."""
+    try:
+        return BackupMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
+    except (FileNotFoundError, ValueError, TypeError):
+        raise Stopped(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
+
+
+def check_marker(data_dir: Path, log: EventLog) -> None:
+    """Raise LogDamaged if the log belongs to a backup and lacks the event that the backup's marker names."""
+    if (backup := backup_containing(data_dir)) is None:
+        return
+    marker = read_marker(backup)
+    stamp = log.stamp_at(marker.seq)
+    if marker.hash != ("" if stamp is None else stamp.hash.hex()):
+        raise damage_in(data_dir, f"the event at seq {marker.seq} is missing, or is not the one that was backed up")

@@ -1,0 +1,103 @@
+"""A point in the log as users name it in `--at` and `--since`: a sequence number or a time."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final, NamedTuple
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+import click
+
+from es.errors import LogDamaged
+from es.log.base import EventLog
+from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.time_zone import with_zone, zone_name
+
+_TIME: Final = re.compile(
+    r"(?P<date>\d{4}-\d\d-\d\d)"
+    r"(?:[Tt ]\s*(?P<minutes>\d\d?:\d\d)(?P<seconds>:\d\d(?P<fraction>[.,]\d+)?)?\s*(?P<offset>[Zz]|[+-][\d:]{2,5})?)?"
+    r"(?:\s+(?P<zone>UTC|\w+/[\w/+-]+))?"
+)
+_EXPECTED: Final = "expected an event's sequence number, or a time such as 2026-08-03 or '2026-08-03 14:30'"
+_UNIX_EPOCH: Final = datetime.fromtimestamp(0, UTC)
+_DAY: Final = timedelta(days=1)
+_MICROSECOND: Final = timedelta(microseconds=1)
+
+
+class SequencePoint(NamedTuple):
+    """The point right after the event `seq`; 0 is the point before the first event."""
+
+    seq: int
+
+    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
+        if self.seq > commit_seq:
+            raise Stopped(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
+        return self.seq
+
+
+class TimePoint(NamedTuple):
+    """A time, which covers the whole day, minute or second that was typed. A naive `time` is in the display zone."""
+
+    time: datetime
+    length: timedelta
+
+    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
+        """Return the last committed event up to the end of this time or, with `start`, before its start."""
+        time = with_zone(self.time)
+        if self.length == _DAY:  # a day on which the clocks change does not have 24 hours
+            limit = time if start else with_zone(self.time + _DAY)
+        elif time.utcoffset() != with_zone(self.time.replace(fold=1)).utcoffset():
+            zone = self.time.tzinfo or zone_name()
+            raise Stopped(
+                f"{self.time:%Y-%m-%d %H:%M} is skipped or repeated by a clock change in {zone}; "
+                f"add a UTC offset, as in {time.isoformat(timespec='minutes')}", USAGE,
+            )  # fmt: skip
+        else:
+            limit = time if start else time.astimezone(UTC) + self.length
+
+        def time_of(seq: int) -> int:
+            batch = log.batch_at(seq)
+            if batch is None:
+                raise LogDamaged(f"the log is damaged: the event at seq {seq} is missing")
+            return batch.ts_us
+
+        return bisect_left(range(1, commit_seq + 1), (limit - _UNIX_EPOCH) // _MICROSECOND, key=time_of)
+
+
+LogPoint = SequencePoint | TimePoint
+
+
+class _LogPointType(click.ParamType):
+    name = "SEQ|TIME"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> LogPoint:
+        text = value.strip()
+        if re.fullmatch(r"[0-9]{1,20}", text):
+            return SequencePoint(int(text))
+        typed = _TIME.fullmatch(text)
+        if typed is None or (typed["offset"] and typed["zone"]):
+            self.fail(f"{_EXPECTED}, not {value!r}", param, ctx)
+        clock = f"{typed['minutes'] or '00:00':0>5}{typed['seconds'] or ''}{(typed['offset'] or '').upper()}"
+        try:
+            time = datetime.fromisoformat(f"{typed['date']}T{clock}")
+            if typed["zone"]:
+                time = time.replace(tzinfo=ZoneInfo(typed["zone"]))
+        except ZoneInfoNotFoundError:
+            self.fail(f"unknown time zone {typed['zone']!r}", param, ctx)
+        except ValueError as error:
+            self.fail(f"{value!r} is not a valid time: {error}", param, ctx)
+        if not 1970 <= time.year < 9999:
+            self.fail(f"the year {time.year} is out of range", param, ctx)
+        units = {"fraction": _MICROSECOND, "seconds": timedelta(seconds=1), "minutes": timedelta(minutes=1)}
+        return TimePoint(time, next((length for part, length in units.items() if typed[part]), _DAY))
+
+
+LOG_POINT: Final = _LogPointType()
+
+at_option = click.option(
+    "--at",
+    type=LOG_POINT,
+    help="Show the state after this event, or at the end of this day, minute or second: '2026-08-03 14:30'.",
+)

@@ -1,0 +1,87 @@
+"""The options that select allocations in `aulario allocations` and `aulario replay`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import update_wrapper
+from typing import Any, NamedTuple
+
+import click
+
+from es.names import plain
+from ops.rooms.default_term import require_term
+from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.options import NAME, Command
+from projections.rooms.allocation_history import AllocationChange, AllocationHistory
+from projections.rooms.allocations import CONFIRMED, Allocation
+from projections.rooms.chronicle import Chronicle
+from projections.rooms.limits import ID_MAX
+
+_OPTIONS = (
+    click.option("--term", type=NAME, help="Only this term."),
+    click.option("--faculty", "faculty_id", type=click.IntRange(0, ID_MAX), metavar="ID", help="Only this faculty."),
+    click.option("--program", type=NAME, metavar="PROGRAM", help="Only programs with this id or name."),
+    click.option("--room", type=NAME, metavar="ROOM", help="Only this room; with --all, its history."),
+    click.option("--all", "include_ended", is_flag=True, help="Also allocations that have ended."),
+)
+
+
+class AllocationFilter(NamedTuple):
+    term: str | None
+    faculty_id: int | None
+    program: str | None
+    room: str | None
+    include_ended: bool
+
+    def check(self, history: Chronicle) -> None:
+        """Raise Stopped if the log does not know the term, room or program, which is probably mistyped."""
+        if self.term is not None:
+            require_term(self.term, history.terms)
+        terms = history.terms.values()
+        if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
+            raise Stopped(f"there is no room {self.room} in any term", USAGE)
+        is_name = self.program is not None and not self.program.isdecimal()
+        if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
+            raise Stopped(f"no program {self.program} ever had rooms", USAGE)
+
+    def allocations(self, history: Chronicle) -> Iterator[Allocation]:
+        query = AllocationHistory(history)
+        for term in self._terms(history):
+            if self.include_ended and self.room is not None:
+                yield from filter(self._has_owner, query.room_history(term, self.room))
+                continue
+            for allocation in query.of(term, self.room):
+                if (self.include_ended or allocation.state == CONFIRMED) and self._has_owner(allocation):
+                    yield allocation
+
+    def changes(self, history: Chronicle, since_seq: int) -> Iterator[AllocationChange]:
+        query = AllocationHistory(history)
+        for term in self._terms(history):
+            for change in query.changes(term, since_seq, self.room, every_step=self.include_ended):
+                if self._has_owner(change.allocation):
+                    yield change
+
+    def _terms(self, history: Chronicle) -> list[str]:
+        return list(history.terms) if self.term is None else [self.term]
+
+    def _has_owner(self, allocation: Allocation) -> bool:
+        return self.faculty_id in (None, allocation.faculty_id) and self._has_program(allocation)
+
+    def _has_program(self, allocation: Allocation) -> bool:
+        """Match the program by id or by name, ignoring case and accents."""
+        if self.program is None or self.program == str(allocation.program_id):
+            return True
+        return plain(self.program) in {plain(name) for name in (allocation.program, allocation.asked_as) if name}
+
+
+def filter_options(command: Command) -> Command:
+    """Add the filter options to a command, passed together as the parameter `selected`."""
+
+    def run(*arguments: Any, **options: Any) -> Any:
+        selected = AllocationFilter._make(map(options.pop, AllocationFilter._fields))
+        return command(*arguments, selected=selected, **options)
+
+    wrapped: Any = update_wrapper(run, command)
+    for option in reversed(_OPTIONS):
+        wrapped = option(wrapped)
+    return wrapped  # type: ignore[no-any-return]

@@ -1,0 +1,58 @@
+"""Choose the term that a reading command shows, with or without a configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from dataclasses import replace
+
+import click
+
+from nodes.config.cluster import ClusterConfig, ConfigError
+from ops.cluster.directory import config_in_force
+from ops.log.backup_directory import ROOMS, backup_containing
+from ops.log.reader import opened
+from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.options import NAME, ClusterOptions
+
+term_option = click.option("--term", type=NAME, help="The term (default: the configured one, or the log's only term).")
+
+
+def config_of_log(cluster: ClusterOptions) -> ClusterConfig | None:
+    """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory.
+
+    This may open the log, so call it in the process that reads the log.
+    """
+    if cluster.data_dir is None or cluster.config_file is not None:
+        config = cluster.configuration()
+    else:
+        with opened(cluster.data_dir) as log:
+            cluster_id = log.identity.cluster_id
+        candidates = []
+        for directory in (cluster.directory.absolute(), cluster.data_dir.absolute().parent):
+            with suppress(ConfigError):
+                candidates.append(config_in_force(directory))
+        matching = [candidate for candidate in candidates if candidate.cluster_id == cluster_id]
+        if not matching:
+            return None
+        config = matching[0]
+    if config.catalog is not None and cluster.data_dir and (backup := backup_containing(cluster.data_dir)):
+        return replace(config, catalog=backup / ROOMS)
+    return config
+
+
+def default_term(cluster: ClusterOptions, terms: Collection[str]) -> str:
+    """Return the configured term or, without a configuration, the log's only term. Otherwise ask for `--term`."""
+    if (config := config_of_log(cluster)) is not None:
+        return config.term
+    if not terms:
+        raise Stopped("the log has no terms up to this point", USAGE)
+    if len(terms) > 1:
+        raise Stopped(f"the log has several terms; choose one with --term: {', '.join(terms)}", USAGE)
+    return next(iter(terms))
+
+
+def require_term(term: str, terms: Collection[str]) -> None:
+    """Raise Stopped unless `term` is one of the log's `terms`."""
+    if term not in terms:
+        raise Stopped(f"there is no term {term}; up to this point the log has: {', '.join(terms) or 'none'}", USAGE)

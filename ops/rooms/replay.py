@@ -1,0 +1,125 @@
+"""`aulario replay`: rebuild the state from the first event, and show it or the difference between two points."""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Generator, Iterator
+from typing import Final, NamedTuple
+
+import click
+
+from es.errors import LogDamaged
+from es.log.snapshot import state_digest
+from es.replication.events import APPLICATION as KERNEL
+from ops.log.backup_directory import check_marker
+from ops.log.child import all_from_child
+from ops.log.log_point import LOG_POINT, LogPoint, at_option
+from ops.log.longest import LogSource, log_options, longest_log, position_text
+from ops.log.reader import batches_until, end_of_reading, opened
+from ops.rooms.allocation_filter import AllocationFilter, filter_options
+from ops.rooms.allocation_output import print_allocations, print_changes
+from ops.terminal.exits import INTEGRITY, USAGE, Stopped
+from ops.terminal.options import ClusterOptions
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
+from ops.terminal.progress import progress
+from projections.rooms.chronicle import Chronicle
+from projections.rooms.events import NAME as ROOMS
+from projections.rooms.replay import VerifiedReplay
+
+PROGRESS_EVENTS: Final = 10_000
+
+
+class ReplayResult(NamedTuple):
+    """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
+
+    history: Chronicle
+    digest: bytes
+    since_seq: int | None
+    uncommitted: int
+
+
+@click.command()
+@log_options
+@at_option
+@click.option("--since", type=LOG_POINT,
+              help="Show what changed after this event, or from the start of this day, minute or second.")  # fmt: skip
+@filter_options
+@output_option(TABLE, JSON, CSV, XLSX)
+def replay(
+    cluster: ClusterOptions, at: LogPoint | None, since: LogPoint | None, selected: AllocationFilter, output: str
+) -> None:
+    """Rebuild the state from the first event, verifying the hash chain and the allocation rules, and show the
+    allocations as `aulario allocations` does.
+
+    DATA_DIR is a server's data directory, a read-only copy of one, or a backup; no keys or configuration are needed.
+    The position reached and the state digest go to stderr. Snapshots are ignored.
+
+    With --since, show the allocations that were added, moved, renamed, released or closed between the two points, with
+    their rooms before and after. With --all, show every step in between instead of the net change.
+
+    Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset.
+
+    Exit status 4 if the log is damaged or an event breaks a rule; the message names the event.
+
+    \b
+    Examples:
+      aulario replay --dir cluster
+      aulario replay /backups/aulario --at "2026-08-03 14:30"
+      aulario replay cluster/server-b --since 120 --at 180 -o json
+    """
+
+    def run() -> Iterator[int]:
+        """Replay and print in the child process, which saves sending the whole history to its parent."""
+        history, digest, since_seq, uncommitted = yield from _replay(source, at, since)
+        selected.check(history)
+        click.echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
+        if uncommitted:
+            click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
+        click.echo(f"hash chain and rules verified; state digest {digest.hex()}", err=True)
+        if since_seq is None:
+            print_allocations(selected.allocations(history), output, with_endings=selected.include_ended)
+        else:
+            start = f"after {position_text(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
+            click.echo(f"changes {start}", err=True)
+            print_changes(selected.changes(history, since_seq), output)
+        sys.stdout.flush()
+
+    with longest_log(cluster) as source:
+        verified_seq = 0
+        try:
+            for seq in all_from_child(source.data_dir, run):
+                verified_seq = seq
+        except LogDamaged as error:
+            if not verified_seq:
+                raise
+            raise LogDamaged(f"{error}; events up to seq {verified_seq} are intact (--at {verified_seq})") from None
+
+
+def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> Generator[int, None, ReplayResult]:
+    """Replay the log. Yield the last verified event regularly, because a damaged file can kill this process."""
+    gc.disable()  # the state only grows, so collections would rescan it for nothing
+    with opened(source.data_dir) as log, progress("replaying events") as report:
+        check_marker(source.data_dir, log)
+        commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, at)
+        since_seq = None if since is None else since.resolve(log, commit_seq, start=True)
+        if since_seq is not None and since_seq > end_seq:
+            raise Stopped(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
+        replayed, reported_seq = VerifiedReplay(), 0
+        try:
+            for batch in batches_until(log, 1, end_seq):
+                if not replayed.history.terms and (application := batch.entries[0].application) not in (ROOMS, KERNEL):
+                    what = f"{source.data_dir} holds a log of the application {application!r}, not of rooms"
+                    raise Stopped(f"{what}; verify it with aulario audit check", USAGE)
+                if broken := replayed.apply(batch):
+                    where = f"the log in {source.data_dir} breaks a rule at seq {broken.seq}"
+                    raise Stopped(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
+                if batch.last_seq - reported_seq >= PROGRESS_EVENTS:
+                    reported_seq = batch.last_seq
+                    report(reported_seq, end_seq)
+                    yield reported_seq
+        except LogDamaged:
+            yield replayed.history.seq
+            raise
+        uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
+    return ReplayResult(replayed.history, state_digest(replayed.state), since_seq, uncommitted)

@@ -1,0 +1,299 @@
+"""`aulario replay`, `--at` and room histories, on a cluster's logs, on a bare read-only copy and on a backup."""
+
+from __future__ import annotations
+
+import csv
+import re
+import shutil
+from datetime import UTC, datetime
+from io import StringIO
+
+import pytest
+
+from es.codec import encode_batch
+from es.log.base import Identity, Write
+from es.log.lmdb_log import DATA_FILE, LmdbLog
+from es.log.snapshot import catch_up
+from es.machine import Event
+from nodes.replication.snapshots.files import SnapshotFiles
+from ops.log.reader import opened
+from ops.terminal.progress import FILE_INTERVAL_S, progress
+from projections.rooms import events
+from projections.rooms.catalog import default_catalog
+from projections.rooms.chronicle import Chronicle
+from projections.rooms.commands import Change, Correct, Release
+from projections.rooms.machine import Rooms
+from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
+from tests.unit.rooms.driver import Driver
+
+TERM = "2025-2"
+C1, C2, C3, C9 = "B01-C01", "B01-C02", "B01-C03", "B09-C01"
+GRANTED = {"Algebra": [C1], "Biology": [C2], "Chemistry": [C3]}
+MOVED = {**GRANTED, "Algebra": [C9]}
+SWAPPED = {**MOVED, "Biology": [C3], "Chemistry": [C2]}
+FINAL = {"Algebra": [C9], "Chemistry": [C2]}
+GRANTED_SEQ, MOVED_SEQ, SWAPPED_SEQ, RELEASED_SEQ = 13, 14, 15, 16
+
+
+def utc_us(day, hour, minute=0, second=0):
+    return int(datetime(2025, 8, day, hour, minute, second, tzinfo=UTC).timestamp()) * 1_000_000 + 250_000
+
+
+GRANTED_US, MOVED_US, SWAPPED_US, RELEASED_US = utc_us(3, 9), utc_us(4, 14, 30, 20), utc_us(5, 2), utc_us(6, 12)
+
+
+def timetable():
+    """Three programs get a room each; then one is moved, two swap rooms, and one releases its room."""
+    driver = Driver(Rooms(default_catalog()), GRANTED_US)
+    driver.begin_epoch()
+    for number, program in enumerate(GRANTED, 1):
+        driver.allocate(program, 1, 0, program_id=number, program=program)
+    swap = Change(1, "Biology", C2, C3), Change(1, "Chemistry", C3, C2)
+    for driver.now_us, command in (
+        (MOVED_US, Correct("move", TERM, "operator:ana", "repair", (), (), (Change(1, "Algebra", C1, C9),))),
+        (SWAPPED_US, Correct("swap", TERM, "operator:eva", "closer", (), (), swap)),
+        (RELEASED_US, Release("Biology", 1, "operator:ana", "canceled")),
+    ):
+        driver.do(command)
+    assert driver.batches[-1].last_seq == RELEASED_SEQ
+    return driver
+
+
+def store(data_dir, batches, commit_seq=None):
+    log = LmdbLog.open(data_dir) if data_dir.exists() else LmdbLog.create(data_dir, Identity("test", "a", "a1"))
+    log.write(Write(batches, commit_seq=commit_seq or batches[-1].last_seq))
+    log.close()
+    return data_dir
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("cluster")
+    assert aulario("init", "--dir", directory).returncode == 0
+    config = directory / "aulario.toml"
+    settings = re.sub(r"(?m)^term = .*$", f'term = "{TERM}"\ntime_zone = "America/Bogota"', config.read_text())
+    config.write_text(settings)
+    for name in "ab":
+        store(directory / f"server-{name}", timetable().batches)
+    return directory
+
+
+@pytest.fixture(scope="module")
+def copy(cluster, tmp_path_factory):
+    """A read-only copy of one data directory, with no configuration or keys near it."""
+    data_dir = shutil.copytree(cluster / "server-b", tmp_path_factory.mktemp("auditor") / "server-b")
+    for path in (*data_dir.iterdir(), data_dir):
+        path.chmod(0o500)
+    yield data_dir
+    data_dir.chmod(0o700)
+
+
+@pytest.fixture(scope="module")
+def backup(cluster, tmp_path_factory):
+    target = tmp_path_factory.mktemp("backups") / "nightly"
+    assert aulario("backup", target, "--dir", cluster).returncode == 0
+    return target
+
+
+def records(*arguments):
+    result = aulario(*arguments, "-o", "json")
+    assert result.returncode == 0, result.stderr
+    return json_lines(result.stdout)
+
+
+def rooms(*arguments):
+    return {one["program"]: one["classrooms"] for one in records(*arguments)}
+
+
+@pytest.mark.parametrize(
+    ("at", "expected"),
+    [
+        (0, {}),
+        (GRANTED_SEQ, GRANTED),
+        (MOVED_SEQ, MOVED),
+        (RELEASED_SEQ, FINAL),
+        ("2025-08-02", {}),
+        ("2025-08-04 09:30:19", GRANTED),  # Bogotá is five hours behind UTC
+        ("2025-08-04 09:30:20", MOVED),  # the time that tables show for the move
+        ("2025-08-04 9:30", MOVED),
+        ("2025-08-04T14:30:20.1Z", GRANTED),
+        ("2025-08-04 14:30:20 UTC", MOVED),
+        ("2025-08-04T16:29+02:00", GRANTED),
+        ("2025-08-04", SWAPPED),  # the swap was on the 5th in UTC
+        ("2025-08-04 Europe/Madrid", MOVED),
+        ("2040-01-01", FINAL),
+    ],
+)
+def test_a17_replay_shows_the_allocations_at_an_event_or_a_time(cluster, at, expected):
+    assert rooms("replay", "--dir", cluster, "--at", at) == expected
+
+
+@pytest.mark.parametrize("options", [(), ("-o", "csv", "--all"), ("-o", "json", "--program", "álgebra")])
+def test_replay_prints_what_allocations_prints(copy, options):
+    replayed, listed = (aulario(verb, copy, "--at", SWAPPED_SEQ, *options) for verb in ("replay", "allocations"))
+    assert C9 in replayed.stdout
+    assert replayed.stdout == listed.stdout
+    assert f"up to seq {SWAPPED_SEQ}, " in replayed.stderr
+    assert re.search("state digest [0-9a-f]{64}\n", replayed.stderr)
+
+
+def test_other_commands_accept_the_same_points_and_ignore_a_newer_snapshot(cluster, tmp_path):
+    data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), Chronicle()
+    with opened(data_dir) as log:
+        catch_up(history, log, SWAPPED_SEQ)
+        SnapshotFiles(data_dir, ()).write(history, log, None)
+    for at, expected in ((MOVED_SEQ, MOVED), ("2025-08-03 UTC", GRANTED), (RELEASED_SEQ, FINAL)):
+        assert rooms("allocations", data_dir, "--at", at) == expected
+        listed = records("room", "list", data_dir, "--taken", "--at", at)
+        assert {one["program"]: [one["id"]] for one in listed} == expected
+        assert {one["program"]: [one["room"]] for one in records("room", "week", data_dir, "--at", at)} == expected
+
+
+def test_a17_since_shows_the_difference_between_two_points(cluster):
+    def changes(*options):
+        fields = "change", "program", "before", "after", "changed", "changed_by", "change_reason"
+        return [tuple(map(one.get, fields)) for one in records("replay", "--dir", cluster, *options)]
+
+    move = "moved", "Algebra", [C1], [C9], MOVED_US, "operator:ana", "repair"
+    swap = "moved", "Chemistry", [C3], [C2], SWAPPED_US, "operator:eva", "closer"
+    release = RELEASED_US, "operator:ana", "canceled"
+    assert changes("--since", GRANTED_SEQ) == [move, swap, ("released", "Biology", [C2], [], *release)]
+    assert changes("--since", "2025-08-04 09:30", "--at", MOVED_SEQ) == [move]
+    assert changes("--since", GRANTED_SEQ, "--room", C3) == [swap]
+    assert changes("--since", 0, "--program", "Biology") == []
+    assert [(one[0], one[3]) for one in changes("--since", 0, "--program", "Biology", "--all")] == [
+        ("added", [C2]), ("moved", [C3]), ("released", []),
+    ]  # fmt: skip
+    table = aulario("replay", "--dir", cluster, "--since", GRANTED_SEQ, "--at", MOVED_SEQ).stdout
+    assert re.search(rf"moved .* Algebra +{C1} +{C9} +2025-08-04 09:30:20 +operator:ana +repair", table)
+
+
+def test_a17_a_rooms_history_has_every_holder_with_its_real_start_and_end(copy):
+    def history(room):
+        fields = "program", "classrooms", "confirmed", "ended", "state", "moved_from", "moved_to", "reason"
+        return [tuple(map(one.get, fields)) for one in records("allocations", copy, "--all", "--room", room)]
+
+    assert history(C1) == [("Algebra", [C1], GRANTED_US, MOVED_US, "moved", None, C9, "repair")]
+    assert history(C3) == [
+        ("Chemistry", [C3], GRANTED_US, SWAPPED_US, "moved", None, C2, "closer"),
+        ("Biology", [C3], SWAPPED_US, RELEASED_US, "released", C2, None, "canceled"),
+    ]
+    _, second = csv.DictReader(StringIO(aulario("allocations", copy, "--all", "--room", C2, "-o", "csv").stdout))
+    swap = timetable().batches[-2]
+    assert (second["program"], second["seq"], second["hash"]) == ("Chemistry", str(SWAPPED_SEQ), swap.hash.hex())
+    assert [one.get("corrected") for one in records("allocations", copy, "--at", MOVED_SEQ)] == [MOVED_US, None, None]
+
+
+READING = [
+    ("replay",), ("allocations",), ("term", "list"), ("program", "list"), ("room", "list"), ("room", "use"),
+    ("room", "week"), ("room", "week", C2), ("explain", C2),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("command", READING, ids=" ".join)
+def test_every_reading_command_gives_the_same_on_a_copy_and_on_a_backup(cluster, copy, backup, command):
+    expected = records(*command, "--dir", cluster)
+    assert expected
+    for source in ((copy,), ("--dir", copy), (backup,), ("--dir", backup)):
+        assert records(*command, *source) == expected
+
+
+@pytest.mark.parametrize("command", [("replay",), ("room", "list"), ("audit", "check"), ("log", "export")])
+def test_a_copy_is_read_without_permission_to_write(copy, command):
+    result = aulario(*command, copy.name, cwd=copy.parent, started_with=BOUND_BY_MODES)
+    assert result.returncode == 0, result.stderr
+
+
+def test_a_backup_is_audited_by_its_own_name(backup):
+    for source in ((backup,), ("--dir", backup), ("--config", backup / "aulario.toml")):
+        [findings] = records("audit", "check", *source)
+        assert (findings["ok"], findings["logs"][0]["events"]) == (True, RELEASED_SEQ)
+    assert len(records("log", "export", backup)) == RELEASED_SEQ
+
+
+@pytest.mark.parametrize("command", [("replay",), ("audit", "check"), ("log", "verify")], ids=" ".join)
+def test_a_backup_whose_log_was_replaced_by_an_older_one_is_damaged(backup, tmp_path, command):
+    target = shutil.copytree(backup, tmp_path / "backup", ignore=shutil.ignore_patterns("log"))
+    store(target / "log", timetable().batches[:-1])
+    result = aulario(*command, target)
+    assert (result.returncode, f"seq {RELEASED_SEQ} is missing" in result.stderr) == (4, True), result.stderr
+
+
+@pytest.mark.parametrize("command", [("program", "list"), ("room", "list"), ("room", "use"), ("room", "week")])
+def test_a_copy_with_several_terms_asks_for_one(cluster, tmp_path, command):
+    driver = timetable()
+    driver.allocate("later", 1, 0, term="2026-1")
+    data_dir = store(tmp_path / "copy", driver.batches)
+    result = aulario(*command, data_dir, environ={"AULARIO_DIR": str(cluster)})  # another cluster's term does not count
+    assert (result.returncode, f"--term: {TERM}, 2026-1" in result.stderr) == (2, True), result.stderr
+    assert records(*command, data_dir, "--term", "2026-1")
+
+
+@pytest.mark.parametrize(
+    ("options", "cause"),
+    [
+        (("--at", 17), "there is no event 17: the log is committed up to seq 16"),
+        (("--at", "04/08/2025"), "a time such as 2026-08-03"),
+        (("--at", "2025-02-30"), "not a valid time"),
+        (("--at", "2025-08-04 Europe/Bogota"), "unknown time zone"),
+        (("--at", "2025-10-26 02:30"), "skipped or repeated by a clock change"),
+        (("--since", "2025-03-30 02:30"), "skipped or repeated by a clock change"),
+        (("--since", 15, "--at", 14), "--since (seq 15) is later than --at (seq 14)"),
+        (("--at", 1, "--term", TERM), f"there is no term {TERM}"),
+    ],
+)
+def test_a_point_that_is_unclear_is_refused_with_the_cause(copy, options, cause):
+    result = aulario("replay", copy, *options, environ={"TZ": "Europe/Madrid", "LANG": "C.UTF-8"})
+    assert (result.returncode, result.stdout, cause in result.stderr) == (2, "", True), result.stderr
+
+
+def test_room_list_does_not_invent_free_rooms_before_the_term_was_opened(cluster):
+    result = aulario("room", "list", "--dir", cluster, "--at", 1)
+    assert (result.returncode, result.stdout) == (2, "")
+
+
+def test_a17_a_flipped_bit_is_named_and_the_events_before_it_can_be_replayed(tmp_path):
+    file = store(tmp_path / "log", timetable().batches) / DATA_FILE
+    file.write_bytes(file.read_bytes().replace(b"closer", b"closes"))
+    result = aulario("replay", file.parent)
+    assert (result.returncode, result.stdout) == (4, "")
+    assert f"seq {SWAPPED_SEQ} " in result.stderr and f"(--at {MOVED_SEQ})" in result.stderr
+    assert rooms("replay", file.parent, "--at", MOVED_SEQ) == MOVED
+
+
+INTO_A_TAKEN_ROOM = events.Corrected(1, ((1, "Algebra", *map(default_catalog().ids.index, (C9, C2))),), (), (), "")
+
+
+@pytest.mark.parametrize(
+    ("forged", "rule"),
+    [
+        (events.event_of(INTO_A_TAKEN_ROOM, "operator:ana", "forged"), "double-grant"),
+        (events.event_of(events.Released(1, ""), "faculty:2", "Algebra"), "actor"),
+        (Event("Released", 1, "faculty:1", "Algebra", ()), "state"),
+        (Event("Released", 1, "faculty:1", "Algebra", (1, 0.5)), "encoding"),
+    ],
+)
+def test_a17_a_forged_event_with_valid_hashes_is_named(tmp_path, forged, rule):
+    batches = timetable().batches
+    last = batches[-1]
+    entry = last.entries[0]._make((0, events.NAME, *forged))
+    batch = encode_batch(last.epoch, last.last_seq + 1, last.hash, last.ts_us, [entry])
+    result = aulario("replay", store(tmp_path / "log", [*batches, batch]))
+    assert (result.returncode, result.stdout) == (4, "")
+    assert f"breaks a rule at seq {RELEASED_SEQ + 1}: {rule}: " in result.stderr
+
+
+def test_events_after_the_commit_point_are_left_out_and_counted(tmp_path):
+    data_dir = store(tmp_path / "log", timetable().batches, commit_seq=MOVED_SEQ)
+    assert rooms("replay", data_dir) == MOVED
+    assert "2 later events left out" in aulario("replay", data_dir).stderr
+
+
+def test_only_a_long_job_reports_progress(capsys):
+    now_s = 0.0
+    with progress("replaying events", lambda: now_s) as report:
+        report(10, 200)
+        now_s = FILE_INTERVAL_S
+        report(50, 200)
+        report(60, 200)
+    assert capsys.readouterr().err == "replaying events: 50 of 200 (25 %)\n"
