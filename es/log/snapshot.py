@@ -69,15 +69,32 @@ class SnapshotUnusable(Exception):
 
 def state_digest(projection: Projection) -> bytes:
     """Return the SHA-256 of the projection's state, encoded like a snapshot body."""
-    return sha256(msgpack.packb(projection.to_plain())).digest()
+    return sha256(_body_of(projection)).digest()
 
 
-def encode(projection: Projection, log: EventLog, seed: bytes | None) -> bytes:
-    """A snapshot of a projection, which has applied committed batches of that log. `seed` signs it."""
+def _body_of(projection: Projection) -> bytes:
+    body: bytes = msgpack.packb(projection.to_plain())
+    return body
+
+
+def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> bytes:
+    """Encode a snapshot of a projection that has applied committed batches of `log`, and sign it with `seed`.
+
+    If `fresh`, an empty projection of the same kind, is given, restore the snapshot into it, and raise SnapshotUnusable
+    unless that reproduces the state.
+    """
     stamp = log.stamp_at(projection.seq)
     assert stamp is not None and stamp.last_seq == projection.seq, "whole batches are applied"
-    body = msgpack.packb(projection.to_plain())
-    header = msgpack.packb((FORMAT, projection.layout, stamp.last_seq, stamp.hash, sha256(body).digest()))
+    body = _body_of(projection)
+    digest = sha256(body).digest()
+    header = msgpack.packb((FORMAT, projection.layout, stamp.last_seq, stamp.hash, digest))
+    if fresh is not None:
+        restore(fresh, Snapshot(stamp.last_seq, stamp.hash, body))
+        if state_digest(fresh) != digest:
+            raise SnapshotUnusable(
+                f"restoring the state at event {stamp.last_seq} ({projection.layout}) gives a different state; "
+                "check that `restore` reads everything that `to_plain` returns, and that `to_plain` sorts sets"
+            )
     signature = b""
     if seed is not None:
         from es.log.signature import signature_of  # commands that read snapshots need no signatures
@@ -110,7 +127,7 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
 def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bool:
     """Whether a new projection comes to the same by the log alone. Raises LogDamaged, UnknownEvent."""
     catch_up(projection, log, snapshot.seq)
-    return bool(msgpack.packb(projection.to_plain()) == snapshot.body)
+    return _body_of(projection) == snapshot.body
 
 
 def restore(projection: Projection, snapshot: Snapshot) -> None:

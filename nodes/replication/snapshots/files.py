@@ -41,12 +41,16 @@ class SnapshotFiles(NamedTuple):
             raise SnapshotUnusable("it is of another log")
         restore(projection, snapshot)
 
-    def write(self, projection: Projection, log: EventLog, seed: bytes | None) -> None:
-        """Replace the snapshot of a projection, which has applied committed batches of `log`. Raises OSError."""
+    def write(self, projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> None:
+        """Replace the snapshot of a projection that has applied committed batches of `log`.
+
+        `seed` and `fresh` are as in `es.log.snapshot.encode`. Raises OSError or SnapshotUnusable, and then leaves the
+        previous snapshot in place.
+        """
         path = self.path(projection)
         path.parent.mkdir(mode=0o700, exist_ok=True)
         partial = path.with_suffix(".new")
-        left = memoryview(encode(projection, log, seed))
+        left = memoryview(encode(projection, log, seed, fresh))
         fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         try:
             while left:

@@ -3,7 +3,6 @@ stdin."""
 
 from __future__ import annotations
 
-import os
 import pickle
 import sys
 from collections.abc import Sequence
@@ -13,7 +12,9 @@ from typing import NamedTuple
 from es.errors import EsError
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import Projection, SnapshotUnusable, catch_up
+from es.replication.fold import Fold
 from nodes.process.parent import die_with_parent
+from nodes.process.priority import use_idle_priority
 from nodes.replication.snapshots.files import SnapshotFiles
 
 
@@ -30,13 +31,14 @@ def write_snapshots(job: Job) -> None:
     """Write a snapshot of each projection at the log's commit point. The last one is the beginning. Raises EsError,
     OSError."""
     with closing(LmdbLog.open(job.files.data, readonly=True)) as log:
-        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # not before: opening takes a lock of the server's
+        use_idle_priority()  # not earlier: opening the log takes a lock that the server needs too
         commit_seq = log.commit_seq()
         for projection in job.projections:
             with suppress(SnapshotUnusable):
                 job.files.restore(projection, log)
             catch_up(projection, log, commit_seq)
-            job.files.write(projection, log, job.seed)
+            # Servers restart from the state's snapshot, so an incomplete `restore` would break all of them.
+            job.files.write(projection, log, job.seed, projection.fresh() if isinstance(projection, Fold) else None)
 
 
 def main() -> None:

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import pickle
 import random
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -23,9 +28,11 @@ from nodes.keys.cluster_keys import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.replication.snapshots.process import Job
 from nodes.replication.snapshots.server import EVENTS, Snapshots
 from tests.process.ledger_server import ROLES, LedgerFront
 from tests.unit.nodes.signers import give_keys
+from tests.unit.ops.command import REPOSITORY
 
 CREDITS = 30
 APPLICATION = Application(Ledger(), LedgerFront, ROLES)
@@ -159,6 +166,26 @@ def test_only_a_snapshot_of_this_log_and_server_is_used(
     assert snapshots_of(config).state(log).seq == 0
     log.close()
     snapshots_of(config).open_log().close()
+
+
+class ForgetfulLedger(Ledger):
+    """An application whose `restore` omits the request ids."""
+
+    def fresh(self) -> ForgetfulLedger:
+        return ForgetfulLedger()
+
+    def restore(self, plain: Any) -> None:
+        self.total = plain[0]
+
+
+def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: ClusterConfig) -> None:
+    files, state = SnapshotFiles(config.server("a").data, ()), Fold([ForgetfulLedger()])
+    job = pickle.dumps(Job(files, [state], None, os.getpid()))
+    command = sys.executable, "-m", "nodes.replication.snapshots.process"
+    done = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
+    assert done.returncode == 1
+    assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in done.stderr.decode()
+    assert not files.path(state).exists()
 
 
 class EarlierLedger(Ledger):
