@@ -131,7 +131,7 @@ def _who(answer: Plain) -> str:
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
-_SERVER_KEYS = ("pid", "role", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for")
+_SERVER_KEYS = ("pid", "role", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
