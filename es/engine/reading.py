@@ -51,6 +51,7 @@ class Reading(Following):
         self.heard_us = now_us
         self.primary_head_seq = beacon.commit_seq
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
+        self._pass_log_time(beacon)
         self._note_level(now_us)
 
     def on_batches(self, answer: Batches, now_us: int) -> None:

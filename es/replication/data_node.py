@@ -12,6 +12,7 @@ from es.limits import FED_EVENTS_PER_TURN, REPLAY_EVENTS_PER_TURN
 from es.log.base import EventLog, Head, Write
 from es.machine import Machine
 from es.replication.chain import Chain
+from es.replication.digests import interval_us
 from es.replication.effects import WITNESS, Committed, Effect, Persist, Tell
 from es.replication.fold import Fold
 from es.replication.instant import Instant
@@ -72,6 +73,10 @@ class DataNode:
         self.out: list[Effect] = []
         self.ignored: Counter[str] = Counter()
         self.has_left = False
+        self.on_digest_point: Callable[[bytes, int], None] | None = None
+        """Called with the last batch's hash and the log time when `fold` is at a digest point. This is a callback
+        rather than an effect because the state changes again before effects are carried out."""
+        self._fold_time_us = 0
         self._serial = 0
         self._register_serial = 0
         self._persisting: deque[tuple[int, int, Head]] = deque()
@@ -219,11 +224,27 @@ class DataNode:
         for batch in self.chain.after(self.fold.seq):
             if batch.last_seq > seq:
                 break
+            self.pass_log_time(batch.ts_us)
             self.fold.apply(batch)
             events += len(batch.entries)
             if events >= REPLAY_EVENTS_PER_TURN:
                 break
         return self.fold.seq >= seq
+
+    def pass_log_time(self, ts_us: int) -> None:
+        """Note that the state includes every batch before log time `ts_us`, and report a digest point if one passed.
+
+        The state must be at the end of a batch. A node that is catching up skips old points, because its peers no
+        longer have digests for them.
+        """
+        before_us, self._fold_time_us = self._fold_time_us, ts_us
+        if self.on_digest_point is None or not before_us or not self.fold.seq:
+            return
+        interval = interval_us(self.fold.seq)
+        if ts_us // interval > before_us // interval and ts_us + interval > self.last_ts_us:
+            batch_hash = self.chain.hash_at(self.fold.seq)
+            assert batch_hash is not None, "the state is at the end of a batch"
+            self.on_digest_point(batch_hash, ts_us)
 
     @property
     def lagging(self) -> bool:

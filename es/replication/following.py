@@ -121,6 +121,7 @@ class Following:
             self._gap_us = now_us if self._gap_us is None else self._gap_us
         self._primary_commit = max(self._primary_commit, beacon.commit_seq)
         self._commit(now_us)
+        self._pass_log_time(beacon)
         if node.stalled(now_us):
             node.ignore("beacon while stalled")
             return
@@ -128,6 +129,11 @@ class Following:
         register = beacon.register
         ack = BeaconAck(node.cluster_id, register.epoch, node.me, beacon.sent_us, seq, hash_, node.fold.seq)
         node.tell(register.primary.node, ack)
+
+    def _pass_log_time(self, beacon: Beacon) -> None:
+        """Let an idle backup reach digest points: the beacon shows that the primary has sealed no further batch."""
+        if self.node.fold.seq == beacon.head_seq:
+            self.node.pass_log_time(beacon.ts_us)
 
     @property
     def _has_room(self) -> bool:

@@ -163,16 +163,21 @@ class Leading:
 
     def _open(self, now: Instant) -> BatchBuilder:
         """A new batch: its time is the `now` of every decision in it; what is due goes first (R13)."""
-        node = self.node
-        head = node.chain.head
-        batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._ts(now))
-        node.last_ts_us = batch.ts_us
+        batch = self._new_batch(now)
         jump_us = self.clock.jump_us(now)
         if jump_us:
             self._record_own(batch, ClockAnomaly(jump_us))
         self._owe(self._stalled_for(now.boot_us), now)
         self._extend_deadlines(batch)
         self._expire(batch)
+        return batch
+
+    def _new_batch(self, now: Instant) -> BatchBuilder:
+        node = self.node
+        head = node.chain.head
+        batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._ts(now))
+        node.last_ts_us = batch.ts_us
+        node.pass_log_time(batch.ts_us)
         return batch
 
     def _extend_deadlines(self, batch: BatchBuilder) -> None:
@@ -480,9 +485,7 @@ class Leading:
         self._judged_from_us = now.boot_us
         self._owe(max(away_us, self._stalled_for(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
-        head = node.chain.head
-        batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._ts(now))
-        node.last_ts_us = batch.ts_us
+        batch = self._new_batch(now)
         self._record_own(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
         self._extend_deadlines(batch)
         if cause in ("shrink", "grow"):
@@ -543,6 +546,7 @@ class Leading:
         self._change_in_sync(now.boot_us)
         self._release_reads(now.boot_us)
         if not self.flights and self.open_batch is None:
+            self.node.pass_log_time(self._ts(now))
             self.node.save_commit_if_idle(now.boot_us)
 
     def _wake(self, now: Instant) -> None:

@@ -21,6 +21,9 @@ from es.unpacking import unpack_whole
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
 """A node's name and when this life of it began, by both clocks."""
 
+LAYOUT_CHARS_MAX = 1_024
+"""The names and layout numbers of a server's applications (`Fold.layout`)."""
+
 NUMBER_END = 1 << 53
 """Epochs, sequence numbers and times are below this. As log time it is in the year 2255. A larger number is refused,
 because nothing could follow it."""
@@ -149,6 +152,23 @@ class Checkpointed(NamedTuple):
     signed: bytes
 
 
+class StateDigest(NamedTuple):
+    """Server → server: `digest` is the hash of the state of `node` after the committed batch that ends at `seq` with
+    `hash` (es.replication.digests). The server process handles it, not the replica."""
+
+    cluster_id: str
+    node: str
+    seq: int
+    hash: bytes
+    layout: str
+    digest: bytes
+
+    @property
+    def point(self) -> tuple[int, bytes, str]:
+        """The fields that must match for two digests to be comparable."""
+        return self.seq, self.hash, self.layout
+
+
 class Outdated(NamedTuple):
     """Any → a sender of an older epoch: I know of `epoch`. A hint: the receiver asks the witness."""
 
@@ -210,7 +230,7 @@ class Registered(NamedTuple):
 
 
 Message: TypeAlias = (
-    Frame | Beacon | Ack | BeaconAck | Fetch | Batches | Mismatch | RolledBack | Checkpointed
+    Frame | Beacon | Ack | BeaconAck | Fetch | Batches | Mismatch | RolledBack | Checkpointed | StateDigest
     | Outdated | Heartbeat | Prevote | Granted | CompareAndSwap | Leaving | Registered
 )  # fmt: skip
 
@@ -224,6 +244,8 @@ def sender_of(message: Message) -> str | None:
         return message.register.primary.node
     if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving):
         return message.member.node
+    if isinstance(message, StateDigest):
+        return message.node
     return None
 
 
@@ -237,6 +259,12 @@ def _life(value: Any) -> str:
     if type(value) is str and len(value) <= LIFE_CHARS_MAX:
         return value
     raise ValueError("a life is expected")
+
+
+def _layout(value: Any) -> str:
+    if type(value) is str and len(value) <= LAYOUT_CHARS_MAX:
+        return value
+    raise ValueError("a layout is expected")
 
 
 def _number(value: Any) -> int:
@@ -305,6 +333,7 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "mismatch": (Mismatch, (_name, _number, _hash, _number, _hash)),
     "rolled-back": (RolledBack, (_name, _number, _member, _number)),
     "checkpointed": (Checkpointed, (_name, _checkpoint)),
+    "state-digest": (StateDigest, (_name, _name, _number, _hash, _layout, _hash)),
     "outdated": (Outdated, (_name, _number)),
     "heartbeat": (Heartbeat, (_name, _number, _member)),
     "prevote": (Prevote, (_name, _number, _member)),

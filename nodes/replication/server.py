@@ -30,7 +30,7 @@ from es.replication.effects import (
     Tell,
 )
 from es.replication.instant import Instant
-from es.replication.messages import Checkpointed, Message
+from es.replication.messages import Checkpointed, Message, StateDigest
 from es.replication.replica import Replica
 from es.replication.transitions import Role
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
@@ -43,6 +43,8 @@ from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, Runtime
 from nodes.replication.checkpoints.issuer import Checkpoints, how_to_refill
 from nodes.replication.client_doors import ClientDoors
+from nodes.replication.digests.metrics import DigestMetrics
+from nodes.replication.digests.server import StateDigests
 from nodes.replication.heartbeats import Heartbeats
 from nodes.replication.links import Links
 from nodes.replication.log_writer import LogWriter
@@ -95,6 +97,8 @@ class Server:
             replica = EngineReplica(*begun, rank=config.rank(own), copies=config.engine.replicas // 2 + 1)
             self.replica, self._links = replica, JetStream(config, own, loop, replica, self._on_message)
         self.metrics = KernelMetrics(own.name, self.replica, log.bytes_used, own.data, now)
+        self._digests = StateDigests(self.replica.node, [server.name for server in config.servers])
+        self.digest_metrics = DigestMetrics(own.name, self._digests)
         self._writer = LogWriter(log, own.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(Runtime(self.replica, loop, context))
         interval_us = config.timing.hb_interval_ms * 1_000
@@ -109,10 +113,12 @@ class Server:
         self._replica_due_us = now.boot_us
         self._progress = Progress(self.replica, now)
         self._is_ending = False
-        self.status = ServerStatus(config, own, self.replica, self._checkpoints, self.front, authenticator)
+        self.status = ServerStatus(
+            config, own, self.replica, self._checkpoints, self._digests, self.front, authenticator
+        )
         loop.register(self._writer.ready_fd, self._on_written)
         self._clients = ClientDoors(own, self.front, self._heartbeats, loop, context, authenticator)
-        parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper)
+        parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper, self._digests)
         self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
 
     # -- the loop
@@ -143,6 +149,7 @@ class Server:
         self._links.tick(now)
         self._progress.on_turn(now)
         self._send(self._checkpoints.on_turn(now, self.replica.node.chain.durable.seq))
+        self._send(self._digests.on_turn(now))
         self.metrics.on_turn(now)
         self._snapshots.on_turn(now, self.replica.node.commit_seq)
         if self._authenticator.tick(now):  # what was under way on the sockets is repaired or asked again
@@ -161,8 +168,10 @@ class Server:
     def _on_message(self, message: Message, sender: str, now: Instant) -> None:
         if isinstance(message, Checkpointed):
             self._send(self._checkpoints.on_message(message, now))
-            return
-        self._carry_out(self.replica.step(message, sender, now), now)
+        elif isinstance(message, StateDigest):
+            self._digests.on_message(message)
+        else:
+            self._carry_out(self.replica.step(message, sender, now), now)
 
     def _on_written(self, now: Instant) -> None:
         self._carry_out(self.replica.persisted(self._writer.finished(), now), now)
@@ -224,6 +233,7 @@ class Server:
         self._send(self._checkpoints.last(now, 0 if is_halted else self.replica.node.chain.durable.seq))
         self._loop.unregister(self._writer.ready_fd)
         self.front.close()
+        self._digests.close()
         self._snapshots.close()
         self._checkpoints.close()
         self._close_sockets()
@@ -252,7 +262,7 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
         host,
         port,
         status=server.status.describe,
-        registry=registry_of(server.metrics, *server.front.metrics, authenticator.refusals),
+        registry=registry_of(server.metrics, server.digest_metrics, *server.front.metrics, authenticator.refusals),
         ready=server.status.is_ready,
         primary=server.status.is_active,
         backup=server.status.is_backup,

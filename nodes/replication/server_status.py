@@ -10,6 +10,7 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.process.loop import read_clock
 from nodes.replication.application import Front
 from nodes.replication.checkpoints.issuer import Checkpoints
+from nodes.replication.digests.server import StateDigests
 from nodes.transport.authenticator import Authenticator
 
 
@@ -22,6 +23,7 @@ class ServerStatus:
         own: ServerConfig,
         replica: Replica,
         checkpoints: Checkpoints,
+        digests: StateDigests,
         front: Front,
         authenticator: Authenticator,
     ) -> None:
@@ -29,6 +31,7 @@ class ServerStatus:
         self._own = own
         self._replica = replica
         self._checkpoints = checkpoints
+        self._digests = digests
         self._front = front
         self._authenticator = authenticator
 
@@ -57,6 +60,7 @@ class ServerStatus:
             "lag": replica.lag_events,
             "waits_for": replica.waits_for(read_clock()),
             "signed": self._checkpoints.signed_seq,
+            "state_digest": self._digests.status,
             **self._front.status(),
         }
 

@@ -28,6 +28,7 @@ from es.replication.messages import (
     Prevote,
     Registered,
     RolledBack,
+    StateDigest,
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
@@ -50,7 +51,7 @@ NOTHING: Final[Verbs] = ()
 BETWEEN_NODES: Final[Table] = {
     BATCHES: {"server": NOTHING},
     BEACONS: {"server": NOTHING},
-    REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, Outdated, Checkpointed)},
+    REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, Outdated, Checkpointed, StateDigest)},
     WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed)},
 }
 

@@ -14,6 +14,7 @@ from es.log.directory_lock import holder_of
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from ops.cluster.observe import label, observe, processes_in, strangers, unreadiness
+from ops.cluster.state_digests import agreement, digest_lines
 from ops.terminal.exits import UNREACHABLE, Stopped
 from ops.terminal.options import config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
@@ -64,7 +65,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         if not process["alive"]:
             process["pid"] = _holder(process)
     if output == JSON:
-        print_json(observed)
+        print_json({**observed, "state_digests": agreement(observed["servers"])})
     elif output == CSV:
         print_rows(_rows(processes), (*COLUMNS, VERSION), output)
     else:
@@ -76,6 +77,8 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         elif any(versions):
             title += f", version {versions.pop()}"
         print_table(_rows(processes), columns, title=title)
+        for line in digest_lines(observed["servers"]):
+            click.echo(line)
     for name, who, url in strangers(observed):
         click.echo(f"{name}'s port is another's: {who} answers at {url}", err=True)
     strange = _strange_keys(config, processes)
@@ -105,6 +108,11 @@ def _troubles(observed: Mapping[str, Any], strange: Container[str]) -> Iterator[
     for server in up:
         if server["waits_for"]:
             yield f"{label(server)} waits: {server['waits_for']}"
+    if agreement(up)["agree"] is False:
+        yield (
+            "the servers computed different states from the same log: fix the application, "
+            "then restart each server in turn after deleting its snapshots"
+        )
     for faculty in observed["faculties"]:
         for server in up:
             silent = (faculty["unreached"] or {}).get(server["name"])

@@ -1,0 +1,96 @@
+"""When servers hash their state, and how they compare the digests (I8).
+
+A digest point is the state at a multiple of an interval of log time: the state after the last batch with an earlier
+timestamp. The log alone determines these points, so all servers choose the same ones without coordination. An idle
+log reaches them too, because log time advances between batches.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from es.replication.messages import StateDigest
+
+INTERVAL_US: Final = 60_000_000
+
+SMALL_LOG_EVENTS: Final = 10_000
+SMALL_LOG_INTERVAL_US: Final = 10_000_000
+"""The state of a short log is cheap to hash, so it is compared more often."""
+
+DIGESTS_KEPT: Final = 8
+"""Digests kept per server, so that a slow server can still be compared with a fast one."""
+
+
+def interval_us(seq: int) -> int:
+    """Return the log time between digest points for the state after event `seq`."""
+    return SMALL_LOG_INTERVAL_US if seq < SMALL_LOG_EVENTS else INTERVAL_US
+
+
+class Comparison(NamedTuple):
+    """The digests of this server and of a peer at the same digest point."""
+
+    own: StateDigest
+    peer: StateDigest
+
+    @property
+    def is_equal(self) -> bool:
+        """Whether both servers had the same state."""
+        return self.own.digest == self.peer.digest
+
+
+class DigestComparer:
+    """Keep the recent digests of all `servers`, and compare those of server `own` with each peer's.
+
+    Two digests are compared only if they have the same sequence number, batch hash and layout.
+    """
+
+    def __init__(self, own: str, servers: Iterable[str]) -> None:
+        self._own = own
+        self._digests: dict[str, dict[tuple[int, bytes, str], StateDigest]] = {name: {} for name in servers}
+        self.latest: dict[str, Comparison] = {}
+        """The latest comparison with each peer."""
+        self.comparisons = 0
+        self.mismatches = 0
+
+    def add(self, digest: StateDigest) -> None:
+        """Record a digest of any configured server and make the comparisons that it allows. Ignore a repeated one."""
+        kept = self._digests[digest.node]
+        kept[digest.point] = digest
+        if len(kept) > DIGESTS_KEPT:
+            del kept[next(iter(kept))]
+        for peer in self._digests:
+            if peer != self._own:
+                self._compare_with(peer)
+
+    def _compare_with(self, peer: str) -> None:
+        own, theirs = self._digests[self._own], self._digests[peer]
+        point = next((point for point in reversed(own) if point in theirs), None)
+        if point is None:
+            return
+        comparison = Comparison(own[point], theirs[point])
+        if comparison != self.latest.get(peer):
+            self.latest[peer] = comparison
+            self.comparisons += 1
+            self.mismatches += not comparison.is_equal
+
+    def differing(self) -> list[str]:
+        """Return the peers whose latest comparison differed."""
+        return sorted(peer for peer, comparison in self.latest.items() if not comparison.is_equal)
+
+    def outliers(self) -> list[str]:
+        """Return the servers that differ from a majority of all servers; none if there is no such majority.
+
+        The result may include this server. While digests of the newest point are still arriving, an earlier point
+        decides.
+        """
+        differing = self.differing()
+        if not differing:
+            return []
+        for point in reversed(self._digests[self._own]):
+            votes = {name: kept[point].digest for name, kept in self._digests.items() if point in kept}
+            [(majority, count)] = Counter(votes.values()).most_common(1)
+            if len(votes) > count > len(self._digests) / 2:
+                return [name for name in sorted((self._own, *differing)) if votes.get(name, majority) != majority]
+        return []

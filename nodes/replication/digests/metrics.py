@@ -1,0 +1,38 @@
+"""Prometheus metrics about state digests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
+from prometheus_client.metrics_core import Metric
+from prometheus_client.registry import Collector
+
+from nodes.replication.digests.server import StateDigests
+
+
+class DigestMetrics(Collector):
+    """Export the `rsm_state_…` metrics of server `node`. The exporter's thread calls `collect`, which only reads."""
+
+    def __init__(self, node: str, digests: StateDigests) -> None:
+        self._node = node
+        self._digests = digests
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the current values."""
+        comparer, status = self._digests.comparer, self._digests.status
+        yield CounterMetricFamily(
+            "rsm_state_mismatch", "Comparisons of state digests with a peer that differed.", value=comparer.mismatches
+        )
+        yield CounterMetricFamily(
+            "rsm_state_comparisons", "Comparisons of state digests with a peer.", value=comparer.comparisons
+        )
+        diverged = status is not None and not all(comparison["equal"] for comparison in status["comparisons"])
+        seq = 0 if status is None else status["seq"]
+        for name, help_, value in (
+            ("rsm_state_diverged", "1 while the latest comparison with some peer differed.", diverged),
+            ("rsm_state_digest_seq", "Last event covered by the latest state digest; 0 before the first.", seq),
+        ):
+            gauge = GaugeMetricFamily(name, help_, labels=["node"])
+            gauge.add_metric([self._node], value)
+            yield gauge

@@ -1,0 +1,97 @@
+"""Hash a server's live state in a forked child, so that the event loop pauses only for the fork (R9).
+
+The child has a copy-on-write image of the state and none of the server's other threads. Those threads may have held
+locks during the fork, so the child never logs, uses ZeroMQ or LMDB, or runs finalizers.
+"""
+
+from __future__ import annotations
+
+import gc
+import mmap
+import os
+import signal
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NoReturn
+
+from es.codec import HASH_BYTES
+from es.log.snapshot import Projection, state_digest
+from nodes.process.parent import die_with_parent
+from nodes.process.priority import use_idle_priority
+
+RESULT_BYTES: Final = 512
+"""Size of the shared memory in which the child returns the digest or an error message."""
+
+_RAISED: Final = 2
+"""The child's exit status if the shared memory holds an error message."""
+
+
+class DigestFailed(Exception):
+    """The child process ended without computing a digest."""
+
+
+class DigestProcess:
+    """A child process that hashes `state` as it is when this object is created. Raises OSError if the fork fails."""
+
+    def __init__(self, state: Projection) -> None:
+        self._result = mmap.mmap(-1, RESULT_BYTES)  # unlike a pipe, this works when no descriptor is free
+        server_pid = os.getpid()
+        self.pid = os.fork()
+        if self.pid == 0:
+            _run_child(state, self._result, server_pid)
+
+    def poll(self) -> bytes | None:
+        """Return the digest, or None while the child is running. Raises DigestFailed.
+
+        Do not use this object again once the call has returned a digest or raised.
+        """
+        pid, status = os.waitpid(self.pid, os.WNOHANG)
+        if pid == 0:
+            return None
+        code = os.waitstatus_to_exitcode(status)
+        with self._result as result:
+            if code == 0:
+                return result[:HASH_BYTES]
+            if code == _RAISED:
+                raise DigestFailed(result[:].rstrip(b"\0").decode(errors="replace"))
+        raise DigestFailed(f"the process was killed by signal {-code}" if code < 0 else f"exit status {code}")
+
+    def kill(self) -> None:
+        """Kill the child without waiting for it. Call `poll` or `close` later to reap it."""
+        os.kill(self.pid, signal.SIGKILL)
+
+    def close(self) -> None:
+        """Kill and reap the child."""
+        self.kill()
+        os.waitpid(self.pid, 0)
+        self._result.close()
+
+
+def _run_child(state: Projection, result: mmap.mmap, server_pid: int) -> NoReturn:
+    status = 1
+    try:
+        _detach_from(server_pid)
+        result.write(state_digest(state))
+        status = 0
+    except Exception as error:  # noqa: BLE001 - `to_plain` is application code; the server logs the message
+        result.write(f"{type(error).__name__}: {error}".encode(errors="replace")[:RESULT_BYTES])
+        status = _RAISED
+    finally:
+        os._exit(status)
+
+
+def _detach_from(server_pid: int) -> None:
+    """Release what the child inherited from the server, and lower the child's priority."""
+    gc.disable()
+    signal.set_wakeup_fd(-1)
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, signal.SIG_DFL)
+    # Inherited descriptors would keep ports, connections and the data directory's lock open. Close them before
+    # lowering the priority, because afterwards the child may have to wait a long time for a processor.
+    with suppress(OSError):
+        os.close(0)  # frees a descriptor for the listing
+    os.closerange(3, max(map(int, os.listdir("/proc/self/fd"))) + 1)
+    die_with_parent(server_pid)
+    with suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_bytes(b"1000")  # if memory runs out, kill the child, not the server
+    use_idle_priority()

@@ -1,0 +1,174 @@
+"""Compute a server's state digests, exchange them with its peers, and report mismatches.
+
+A mismatch never stops a server: two servers cannot tell which of them is right, and halting would turn a bug into an
+outage.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from es.log.snapshot import SnapshotUnusable
+from es.replication.data_node import DataNode
+from es.replication.digests import DigestComparer
+from es.replication.effects import Tell
+from es.replication.instant import Instant
+from es.replication.messages import StateDigest
+from nodes.process.logs import logger
+from nodes.replication.digests.process import DigestFailed, DigestProcess
+
+RESEND_US: Final = 5_000_000
+"""The latest digest is sent again at this interval, because messages get lost and peers restart."""
+
+RESTART_US: Final = 600_000_000
+"""A child that is still running at a multiple of this log time is replaced. That ends a child that hangs, and makes
+slow servers, which skip different points, hash the same one again."""
+
+MISMATCH: Final = "state mismatch: servers computed different states from the same log"
+MISMATCH_RESOLVED: Final = "state mismatch resolved"
+NO_DIGEST: Final = "could not compute the state digest"
+REMEDY: Final = "fix the application, then restart each server in turn after deleting its snapshots"
+
+
+class _DigestJob(NamedTuple):
+    process: DigestProcess
+    seq: int
+    hash: bytes
+    log_time_us: int
+
+
+class StateDigests:
+    """The state digests of one server. Call `on_turn` several times per second.
+
+    `servers` names all configured servers. An application without `layout` or `to_plain` gets no digests.
+    """
+
+    def __init__(self, node: DataNode, servers: Sequence[str]) -> None:
+        self._node = node
+        self._peers = [name for name in servers if name != node.me.node]
+        self.comparer = DigestComparer(node.me.node, servers)
+        self.ignored: Counter[str] = Counter()
+        self.status: dict[str, Any] | None = None
+        """The latest digest and comparisons. It is replaced, never modified, so other threads can read it."""
+        self._job: _DigestJob | None = None
+        self._killed: DigestProcess | None = None
+        self._uncommitted: StateDigest | None = None
+        self._latest: StateDigest | None = None
+        self._resend_us = 0
+        self._logged_failure: str | None = None
+        self._logged_differing: list[str] = []
+        self._logged_outliers: list[str] = []
+        with suppress(SnapshotUnusable):
+            self._layout = node.fold.layout
+            if all(hasattr(machine, "to_plain") for machine in node.fold.machines.values()):
+                node.on_digest_point = self._start
+
+    def on_turn(self, now: Instant) -> list[Tell]:
+        """Collect a finished digest, publish it once its batch has committed, and return the messages to send."""
+        self._reap()
+        digest = self._uncommitted
+        if digest is not None and digest.seq <= self._node.commit_seq:
+            self._uncommitted = None
+            if self._node.chain.hash_at(digest.seq) == digest.hash:  # otherwise a new primary replaced the batch
+                self._latest, self._resend_us = digest, now.boot_us
+                self._compare(digest)
+        if self._latest is None or now.boot_us < self._resend_us:
+            return []
+        self._resend_us = now.boot_us + RESEND_US
+        return [Tell(peer, self._latest) for peer in self._peers]
+
+    def on_message(self, digest: StateDigest) -> None:
+        """Compare a peer's digest with this server's, now or when that is ready."""
+        if digest.cluster_id != self._node.cluster_id:
+            self.ignored["another cluster"] += 1
+        elif digest.node not in self._peers:
+            self.ignored["malformed"] += 1
+        else:
+            self._compare(digest)
+
+    def close(self) -> None:
+        """Kill any child process."""
+        self._node.on_digest_point = None
+        if self._job is not None:
+            self._job.process.close()
+        if self._killed is not None:
+            self._killed.close()
+        self._job = self._killed = None
+
+    # -- hashing
+
+    def _start(self, batch_hash: bytes, log_time_us: int) -> None:
+        """Fork a child to hash the current state, unless that state is already hashed or a child is still running."""
+        self._reap()
+        state, job = self._node.fold, self._job
+        if job is not None:
+            if log_time_us // RESTART_US == job.log_time_us // RESTART_US or self._killed is not None:
+                return
+            self._log_failure(job.seq, "the process did not finish in time")
+            job.process.kill()
+            self._job, self._killed = None, job.process
+        if self._latest is not None and state.seq <= self._latest.seq:
+            return
+        try:
+            self._job = _DigestJob(DigestProcess(state), state.seq, batch_hash, log_time_us)
+        except OSError as error:
+            self._log_failure(state.seq, f"could not start a process: {error}")
+
+    def _reap(self) -> None:
+        if self._killed is not None:
+            try:
+                if self._killed.poll() is not None:
+                    self._killed = None
+            except DigestFailed:
+                self._killed = None
+        job, node = self._job, self._node
+        if job is None:
+            return
+        try:
+            digest = job.process.poll()
+        except DigestFailed as error:
+            self._job = None
+            self._log_failure(job.seq, str(error))
+            return
+        if digest is not None:
+            self._job = self._logged_failure = None
+            self._uncommitted = StateDigest(node.cluster_id, node.me.node, job.seq, job.hash, self._layout, digest)
+
+    # -- reporting
+
+    def _log_failure(self, seq: int, why: str) -> None:
+        """Log a failure once, even if it recurs at every digest point."""
+        if why != self._logged_failure:
+            self._logged_failure = why
+            logger().warning(NO_DIGEST, seq=seq, why=why)
+
+    def _compare(self, digest: StateDigest) -> None:
+        comparer, own = self.comparer, self._latest
+        comparer.add(digest)
+        if own is None:
+            return
+        differing, outliers = comparer.differing(), comparer.outliers()
+        self.status = {
+            "seq": own.seq,
+            "digest": own.digest.hex(),
+            "layout": own.layout,
+            "comparisons": [
+                {"server": peer, "seq": comparison.own.seq, "equal": comparison.is_equal}
+                for peer, comparison in sorted(comparer.latest.items())
+            ],
+            "outliers": outliers,
+        }
+        if (differing, outliers) == (self._logged_differing, self._logged_outliers):
+            return
+        self._logged_differing, self._logged_outliers = differing, outliers
+        if not differing:
+            logger().info(MISMATCH_RESOLVED, seq=own.seq)
+        for peer in differing:
+            ours, theirs = comparer.latest[peer]
+            logger().error(
+                MISMATCH, seq=ours.seq, digest=ours.digest.hex(), peer=peer, peer_digest=theirs.digest.hex(),
+                outliers=outliers, remedy=REMEDY,
+            )  # fmt: skip

@@ -1,0 +1,48 @@
+"""Summarize the servers' state digests for `aulario status`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+
+def agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Combine the latest comparisons that the running servers report.
+
+    agree      False if any comparison differed, None if no running servers have been compared, otherwise True
+    servers    the servers in the comparisons that differed, or else in those that matched
+    seq        the lowest sequence number among those comparisons
+    outliers   the servers that differ from a majority
+    """
+    reports = {server["name"]: server["state_digest"] for server in servers if server["state_digest"]}
+    comparisons = [(name, comparison) for name, report in reports.items() for comparison in report["comparisons"]]
+    differed = [(name, comparison) for name, comparison in comparisons if not comparison["equal"]]
+    decisive = differed or [(name, comparison) for name, comparison in comparisons if comparison["server"] in reports]
+    return {
+        "agree": not differed if decisive else None,
+        "servers": sorted({server for name, comparison in decisive for server in (name, comparison["server"])}),
+        "seq": min((comparison["seq"] for _, comparison in decisive), default=None),
+        "outliers": sorted({name for report in reports.values() for name in report["outliers"]}),
+    }
+
+
+def digest_lines(servers: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+    """Yield one line for each distinct digest and one for the result of comparing them; none before the first."""
+    holders: dict[tuple[int, str], list[str]] = {}
+    for server in servers:
+        if report := server["state_digest"]:
+            holders.setdefault((report["seq"], report["digest"]), []).append(server["name"])
+    if not holders:
+        return
+    for (seq, digest), names in holders.items():
+        yield f"state digest of {', '.join(names)} at event {seq}: {digest}"
+    result = agreement(servers)
+    compared = f"state digests of {', '.join(result['servers'])}"
+    if result["agree"] is None:
+        yield "state digests have not been compared yet"
+    elif result["agree"]:
+        yield f"{compared} agree at event {result['seq']}"
+    elif result["outliers"]:
+        yield f"{compared} DIFFER at event {result['seq']}; outlier: {', '.join(result['outliers'])}"
+    else:
+        yield f"{compared} DIFFER at event {result['seq']}; no majority shows which is right"

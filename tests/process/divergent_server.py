@@ -1,0 +1,32 @@
+"""Run an `aulario` process with frequent state digests, and optionally with a bug that makes its state diverge.
+
+    python -m tests.process.divergent_server healthy|divergent PYTHON -m ops.cli ARGUMENTS
+"""
+
+from __future__ import annotations
+
+import sys
+
+from es.machine import Event
+from es.replication import digests
+from ops import cli
+from projections.rooms.machine import Rooms
+
+
+def main(mode: str, *command: str) -> None:
+    """Run the `aulario` arguments at the end of `command`."""
+    evolve = Rooms.evolve
+
+    def evolve_wrongly(rooms: Rooms, event: Event, seq: int, ts_us: int) -> None:
+        evolve(rooms, event, seq, ts_us)
+        rooms.inventory.faculties.update({number: name.upper() for number, name in rooms.inventory.faculties.items()})
+
+    digests.SMALL_LOG_INTERVAL_US = 500_000  # type: ignore[misc]
+    if mode == "divergent":
+        Rooms.evolve = evolve_wrongly  # type: ignore[method-assign, assignment]
+    sys.argv = ["aulario", *command[command.index("ops.cli") + 1 :]]
+    cli.main()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

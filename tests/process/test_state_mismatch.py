@@ -1,0 +1,141 @@
+"""Three real servers, of which c has a bug in `evolve`: the mismatch is reported everywhere, and ends with the fix."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+
+from es.log.lmdb_log import LmdbLog
+from es.log.snapshot import catch_up, state_digest
+from es.replication.fold import Fold
+from nodes.config.cluster import PROFILES
+from nodes.replication.digests.server import MISMATCH, MISMATCH_RESOLVED
+from nodes.rooms.catalog_file import rooms_of
+from ops.cluster.directory import log_directory, next_config
+from ops.cluster.prometheus.command import is_ready, observed_url
+from ops.cluster.running import RunningCluster, running_cluster
+from ops.cluster.supervisor import PLAIN, Surroundings
+from ops.lab.scratch import free_base_port
+from tests.observability.queries import ask
+from tests.process.running_cluster import aulario, metrics, spawn, wait_for
+
+
+class Diverged(NamedTuple):
+    directory: Path
+    running: RunningCluster
+    modes: dict[str, str]
+
+    def status(self) -> Any:
+        return json.loads(aulario("status", "--dir", self.directory, "-o", "json").stdout)
+
+    def request(self) -> None:
+        done = aulario("request", "Historia", 1, 0, "--faculty", 1, "--dir", self.directory)
+        assert done.returncode == 0, done.stderr
+
+    def run_c(self, mode: str) -> None:
+        if self.modes["server-c"] != mode:
+            self.modes["server-c"] = mode
+            assert self.running.supervisor.renew("server-c") == 0
+            assert aulario("status", "--wait", "--dir", self.directory).returncode == 0
+
+    def logged(self, name: str, event: str) -> list[Any]:
+        lines = (log_directory(self.directory) / f"server-{name}.log").read_text().splitlines()
+        return [json.loads(line) for line in lines if event in line]
+
+    def metric(self, name: str, metric: str) -> float:
+        return metrics(self.running.config.server(name).http)[metric.replace("NODE", f'{{node="{name}"}}')]
+
+    def await_agreement(self) -> Any:
+        """Wait until every server has found its latest state equal to that of both peers, and return the status."""
+
+        def agreed() -> Any:
+            status = self.status()
+            result = status["state_digests"]
+            reports = [server["state_digest"] for server in status["servers"]]
+            is_complete = all(report and len(report["comparisons"]) == 2 for report in reports)
+            is_current = {server["seq"] for server in status["servers"]} == {result["seq"]}
+            return is_complete and is_current and result["agree"] and status
+
+        return wait_for(agreed, "all servers agree")
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
+    directory = tmp_path_factory.mktemp("d") / "c"
+    options = "--servers", 3, "--faculties", 1, "--base-port", free_base_port()
+    assert aulario("init", "--dir", directory, *options).returncode == 0
+    modes = {"server-a": "healthy", "server-b": "healthy", "server-c": "divergent"}
+
+    def surroundings(name: str) -> Surroundings:
+        launcher = sys.executable, "-P", "-m", "tests.process.divergent_server"
+        return Surroundings((*launcher, modes[name])) if name in modes else PLAIN
+
+    config = replace(next_config(directory), timing=PROFILES["slow"])
+    with running_cluster(directory, config, surroundings) as running:
+        cluster = Diverged(directory, running, modes)
+        cluster.await_agreement()
+        assert [cluster.metric(name, "rsm_state_mismatch_total") for name in "abc"] == [0, 0, 0]
+        cluster.request()
+        yield cluster
+
+
+@pytest.fixture
+def diverged(cluster: Diverged) -> Diverged:
+    cluster.run_c("divergent")
+    wait_for(
+        lambda: all((one["state_digest"] or {}).get("outliers") for one in cluster.status()["servers"]),
+        "every server has identified an outlier",
+    )
+    return cluster
+
+
+def test_the_mismatch_is_in_status_logs_and_metrics(diverged: Diverged) -> None:
+    status = diverged.status()
+    result = status["state_digests"]
+    assert (result["agree"], result["servers"], result["outliers"]) == (False, ["a", "b", "c"], ["c"])
+    table = aulario("status", "--dir", diverged.directory)
+    assert "DIFFER at event" in table.stdout and "outlier: c\n" in table.stdout
+    assert "different states from the same log" in table.stderr
+    for name, peers in ("a", {"c"}), ("b", {"c"}), ("c", {"a", "b"}):
+        lines = diverged.logged(name, MISMATCH)
+        assert ({line["peer"] for line in lines}, lines[-1]["outliers"], lines[-1]["level"]) == (peers, ["c"], "error")
+        assert diverged.metric(name, "rsm_state_divergedNODE") == 1
+        mismatches = diverged.metric(name, "rsm_state_mismatch_total")
+        assert len(peers) <= mismatches <= diverged.metric(name, "rsm_state_comparisons_total")
+    diverged.request()  # the cluster keeps serving
+
+
+@pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
+def test_prometheus_raises_the_alert(diverged: Diverged) -> None:
+    config, directory = diverged.running.config, diverged.directory
+    with spawn("prometheus", "--dir", directory, "--interval-s", 1, stderr=directory / "prometheus.log") as prometheus:
+        try:
+            wait_for(lambda: is_ready(config), "Prometheus answers")
+            firing = 'ALERTS{alertname="StateMismatch", alertstate="firing"}'
+            wait_for(lambda: ask(observed_url(config), firing), "the alert StateMismatch")
+        finally:
+            prometheus.terminate()
+
+
+def test_after_the_fix_all_servers_have_the_digest_of_a_replay(diverged: Diverged) -> None:
+    diverged.run_c("healthy")
+    status, config = diverged.await_agreement(), diverged.running.config
+    seq, replayed = status["state_digests"]["seq"], Fold([rooms_of(config)])
+    with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:
+        catch_up(replayed, log, seq)
+    digest = state_digest(replayed).hex()
+    assert [server["state_digest"]["digest"] for server in status["servers"]] == [digest] * 3
+    assert aulario("status", "--dir", diverged.directory).stdout.endswith(
+        f"state digest of a, b, c at event {seq}: {digest}\nstate digests of a, b, c agree at event {seq}\n"
+    )
+    assert [diverged.metric(name, "rsm_state_divergedNODE") for name in "abc"] == [0, 0, 0]
+    assert [diverged.metric(name, "rsm_state_digest_seqNODE") for name in "abc"] == [seq] * 3
+    assert diverged.logged("a", MISMATCH_RESOLVED)

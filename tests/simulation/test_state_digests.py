@@ -1,0 +1,48 @@
+"""Under simulated faults, servers choose the same digest points and correct applications raise no false alarm."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import msgpack
+import pytest
+
+from es.log.snapshot import state_digest
+from es.replication import data_node
+from es.replication.data_node import DataNode
+from ops.lab.sim.suite import CHAT, ROOMS, TERMS, Schedule, run_schedule
+from tests.simulation import engine_cluster
+
+INTERVAL_US = 100_000
+
+SCHEDULES = {
+    **{load: partial(run_schedule, Schedule(load, 1)) for load in (ROOMS, TERMS, CHAT)},
+    "engine": partial(engine_cluster.run, 1),
+}
+
+
+@pytest.mark.parametrize("schedule", SCHEDULES.values(), ids=SCHEDULES)
+def test_digests_at_the_same_point_are_equal(schedule: Callable[[], object], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Server b also restarts from a snapshot at every point, while a keeps the state that it decides on."""
+    digests: dict[bytes, set[tuple[str, bytes]]] = defaultdict(set)
+    initialize = DataNode.__init__
+
+    def record(node: DataNode, batch_hash: bytes, _log_time_us: int) -> None:
+        digests[batch_hash].add((node.me.node, state_digest(node.fold)))
+        if node.me.node == "b":
+            restored = node.fold.fresh()
+            restored.restore(msgpack.unpackb(msgpack.packb(node.fold.to_plain()), use_list=False))
+            node.fold.machines.update(restored.machines)
+
+    def initialize_with_digests(node: DataNode, *arguments: Any) -> None:
+        initialize(node, *arguments)
+        node.on_digest_point = partial(record, node)
+
+    monkeypatch.setattr(DataNode, "__init__", initialize_with_digests)
+    monkeypatch.setattr(data_node, "interval_us", lambda seq: INTERVAL_US)
+    schedule()
+    assert all(len({digest for _, digest in found}) == 1 for found in digests.values())
+    assert sum(len(found) > 1 for found in digests.values()) >= 5, "points that several servers hashed"

@@ -1,0 +1,185 @@
+"""A server's digests with real child processes: publication, failures, and what the child inherits."""
+
+from __future__ import annotations
+
+import errno
+import os
+import signal
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+import msgpack
+import pytest
+from structlog.testing import capture_logs
+
+from es.codec import Entry, encode_batch
+from es.replication.digests import SMALL_LOG_INTERVAL_US
+from es.replication.messages import Batches, Registered, StateDigest
+from es.testing.ledger import Credit, Ledger
+from nodes.replication.digests.server import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
+from tests.process.running_cluster import wait_for
+from tests.unit.replication.driver import CLUSTER, B, Driver, register
+
+
+class FaultyLedger(Ledger):
+    """A ledger whose `to_plain` first calls `fault`."""
+
+    fault: Any = None
+
+    def fresh(self) -> Ledger:
+        return type(self)()
+
+    def to_plain(self) -> Any:
+        if self.fault is not None:
+            self.fault()
+        return super().to_plain()
+
+
+class Primary:
+    """Server a of the servers a and b, leading, with one committed credit."""
+
+    def __init__(self, machine: Ledger) -> None:
+        self.driver = Driver(machines=[machine])
+        self.digests = StateDigests(self.driver.replica.node, ["a", "b"])
+        self.driver.become_primary()
+        self.driver.ask("ana", Credit("r1", 5))
+        self.driver.fsync()
+
+    def reach_point(self, after_us: int = SMALL_LOG_INTERVAL_US, fault: Callable[[], object] | None = None) -> None:
+        ledger: Any = self.driver.replica.node.fold.machines[Ledger.name]
+        ledger.fault = fault
+        self.driver.tick(after_us / 1_000)
+        self.driver.fsync()
+
+    def turn(self) -> list[Any]:
+        return [tell.message for tell in self.digests.on_turn(self.driver.now)]
+
+    def child(self) -> int:
+        assert self.digests._job is not None
+        return self.digests._job.process.pid
+
+    def await_child(self) -> list[Any]:
+        """Wait until the child has exited, and return the messages of the next turn."""
+        os.waitid(os.P_PID, self.child(), os.WEXITED | os.WNOWAIT)
+        return self.turn()
+
+
+@pytest.fixture
+def primary() -> Iterator[Primary]:
+    primary = Primary(FaultyLedger())
+    with closing(primary.digests):
+        yield primary
+
+
+def test_the_digest_is_of_the_state_at_the_point_and_is_sent_again(primary: Primary) -> None:
+    head = primary.driver.replica.node.chain.head
+    primary.reach_point()
+    primary.driver.ask("ana", Credit("r2", 7))
+    body = msgpack.packb([[5, [["r1", [head.seq, 5]]]]])
+    expected = StateDigest(CLUSTER, "a", head.seq, head.hash, "ledger 1", sha256(body).digest())
+    assert primary.await_child() == [expected]
+    assert primary.turn() == []
+    primary.driver.now_us += RESEND_US
+    assert primary.turn() == [expected]
+
+
+def test_an_unchanged_state_is_not_hashed_again(primary: Primary) -> None:
+    primary.driver.live(SMALL_LOG_INTERVAL_US / 1_000)
+    primary.await_child()
+    primary.driver.live(SMALL_LOG_INTERVAL_US / 1_000)
+    assert primary.digests._job is None
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commits: bool) -> None:
+    driver, node = primary.driver, primary.driver.replica.node
+    driver.join()
+    committed = node.chain.head
+    driver.ask("ana", Credit("r2", 7))
+    driver.fsync()
+    speculative = node.chain.head
+    driver.now_us += SMALL_LOG_INTERVAL_US
+    driver.ask("ana", Credit("r3", 1))
+    driver.fsync()
+    assert primary.await_child() == []
+    if commits:
+        driver.ack()
+    else:
+        epoch = driver.epoch + 1
+        entry = Entry(0, Ledger.name, "Credited", 1, "client", "other", (1,))
+        other = encode_batch(epoch, speculative.seq, committed.hash, committed.ts_us + 1, [entry])
+        driver.give(Registered(register(epoch, B, B), 0))
+        seq = other.last_seq
+        driver.give(Batches(CLUSTER, epoch, seq, committed.seq, committed.hash, seq, (other.data,)))
+    assert node.commit_seq >= speculative.seq
+    assert [digest.hash for digest in primary.turn()] == ([speculative.hash] if commits else [])
+
+
+@pytest.mark.parametrize(
+    ("fault", "why"),
+    [
+        (lambda: {}["waiting"], "KeyError: 'waiting'"),  # type: ignore[index]
+        (lambda: os.kill(os.getpid(), signal.SIGKILL), "the process was killed by signal 9"),
+    ],
+)
+def test_a_failed_child_is_logged_once_and_tried_again(primary: Primary, fault: Any, why: str) -> None:
+    with capture_logs() as lines:
+        for _ in range(2):
+            primary.reach_point(fault=fault)
+            assert primary.await_child() == []
+    assert [(line["event"], line["why"]) for line in lines] == [(NO_DIGEST, why)]
+    primary.reach_point()
+    assert len(primary.await_child()) == 1
+
+
+def test_a_failed_fork_does_not_stop_the_server(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fork() -> int:
+        raise OSError(errno.ENOMEM, "Cannot allocate memory")
+
+    monkeypatch.setattr(os, "fork", fork)
+    with capture_logs() as lines:
+        primary.reach_point()
+    assert "Cannot allocate memory" in lines[0]["why"]
+    assert primary.driver.replica.active
+
+
+def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None:
+    with socket.create_server(("127.0.0.1", 0)):
+        primary.reach_point(fault=signal.pause)
+    hanging = primary.child()
+    wait_for(lambda: os.sched_getscheduler(hanging) == os.SCHED_IDLE, "the child has the lowest priority")
+    assert sorted(os.listdir(f"/proc/{hanging}/fd")) == ["1", "2"]
+    primary.reach_point()
+    assert primary.child() == hanging, "a point is skipped while a child is running"
+    with capture_logs() as lines:
+        primary.reach_point(RESTART_US)
+    assert [line["why"] for line in lines] == ["the process did not finish in time"]
+    assert len(primary.await_child()) == 1
+    wait_for(lambda: primary.turn() == [] and not Path(f"/proc/{hanging}").exists(), "the killed child is reaped")
+
+
+def test_closing_leaves_no_child(primary: Primary) -> None:
+    primary.reach_point(fault=signal.pause)
+    child = primary.child()
+    primary.digests.close()
+    assert not Path(f"/proc/{child}").exists()
+
+
+@pytest.mark.parametrize("missing", ["layout", "to_plain"])
+def test_an_application_without_snapshots_has_no_digests(missing: str) -> None:
+    primary = Primary(type("OldLedger", (FaultyLedger,), {missing: property()})())
+    primary.reach_point()
+    primary.digests.on_message(StateDigest(CLUSTER, "b", 1, bytes(32), "ledger 1", bytes(32)))
+    assert (primary.digests._job, primary.turn(), primary.digests.status) == (None, [], None)
+
+
+@pytest.mark.parametrize("change", [{"cluster_id": "other"}, {"node": "a"}, {"node": "z"}])
+def test_only_digests_of_configured_peers_count(primary: Primary, change: dict[str, str]) -> None:
+    primary.reach_point()
+    [own] = primary.await_child()
+    primary.digests.on_message(own._replace(**{"node": "b", "digest": bytes(32), **change}))
+    assert (primary.digests.comparer.comparisons, primary.digests.ignored.total()) == (0, 1)
