@@ -46,7 +46,8 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
 
     A process is up, dead, silent (it exists and does not answer), or foreign: another one has its port. The role of
     a server is primary or backup; the witness names the server that may lead, a faculty follows the one it asks.
-    On stderr stands what servers that are up wait for, and at which address one does not answer a faculty.
+    Below the table are the servers' latest state digests and whether they agree. Standard error explains what running
+    servers are waiting for, and at which address a server does not answer a faculty.
 
     \b
     Examples:
