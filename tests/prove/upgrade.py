@@ -1,16 +1,19 @@
 """`python -m tests.prove.upgrade`: a cluster of an earlier release is upgraded under load, as docs/deploy.md says.
 
 One process after the other ends and starts again in this checkout's version. After each, a client of the earlier
-release asks for rooms. In the end both logs must be equal and bear out every result that any client saw.
+release asks for rooms. In the end both logs must be equal and contain every result that any client saw,
+and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade, and no alert may fire.
 """
 
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -19,21 +22,28 @@ from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import config_in_force, log_directory
-from ops.cluster.observe import observe, process_names, unreadiness
+from ops.cluster.observe import label, observe, process_names, unreadiness
+from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.running import process_command
+from ops.cluster.state_digests import agreement
 from ops.cluster.supervisor import PLAIN, Supervisor, Surroundings
 from ops.lab.drills.trial import longest_gap_us
 from ops.lab.outcome import Failure, NotPermitted, Outcome
 from ops.lab.scratch import free_base_port, scratch_directory
 from ops.lab.verdict import drain, judge
+from tests.observability.queries import ask
+from tests.process.running_cluster import metrics
 from tests.prove.command import command, replay, start
 
 NAME: Final = "prove.upgrade"
-RELEASES: Final = ("fcd682b", "ce06df7")
+RELEASES: Final = ("1183dad", "fcd682b", "ce06df7")
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
 READY_WITHIN_S = 60.0
+DIGEST_WITHIN_S = 150.0
+LOAD_ALERTS: Final = frozenset({"LabsExhausted"})
+"""Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
 def upgrades(count: int, seed: int) -> Outcome:
@@ -57,7 +67,8 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
     base = free_base_port()
     _run(former, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
     config = config_in_force(directory)
-    upgraded: set[str] = set()
+    upgraded = {"prometheus"}
+    is_watched = shutil.which("prometheus") is not None
     in_former = Surroundings(("env", "-C", former["PYTHONPATH"]), former)  # a server finds its workers' module there
     supervisor = Supervisor(
         log_directory(directory), lambda _: None, lambda name: PLAIN if name in upgraded else in_former
@@ -66,6 +77,9 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
         where = "--dir", str(directory)
         supervisor.start({name: [*process_command(config, name), *where] for name in process_names(config)})
         supervisor.await_ready(lambda: unreadiness(observe(config)), READY_WITHIN_S)
+        if is_watched:
+            supervisor.start_beside("prometheus", ["prometheus", "--interval-s", "1", *where])
+            supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
         load.start()
         try:
@@ -77,15 +91,41 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
                 _run({}, "status", "--wait", "--dir", directory)
                 _run(former, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
+                if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
+                    supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
             drain(config, [load])
             verdict = judge(config, [load], began_seq=0)
+            supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
+            counts = {
+                what: int(sum(metrics(server.http)[f"rsm_state_{what}_total"] for server in config.servers))
+                for what in ("comparisons", "mismatch")
+            }
+            alerts = _alerts_fired(config) - LOAD_ALERTS if is_watched else set()
         finally:
             load.close()
     finally:
         supervisor.stop()
     audited = _run({}, "audit", "check", "--dir", directory)
     wrongs = [*verdict.broken(), *([] if "logs equal" in audited else [audited])]
-    return wrongs, {"requests": verdict.requests, "results": verdict.results, "events": verdict.events, **pauses}
+    wrongs += [f"the alert {alert} fired" for alert in sorted(alerts)]
+    wrongs += ["the servers' state digests differed"] if counts["mismatch"] else []
+    figures = {"requests": verdict.requests, "results": verdict.results, "events": verdict.events}
+    figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
+    return wrongs, figures | pauses
+
+
+def _lacks_digest(config: ClusterConfig, name: str) -> str | None:
+    has_digest = any(label(server) == name and server["state_digest"] for server in observe(config)["servers"])
+    return None if has_digest else f"{name} has no state digest"
+
+
+def _lacks_comparison(config: ClusterConfig) -> str | None:
+    return "no state digests were compared" if agreement(observe(config)["servers"])["agree"] is None else None
+
+
+def _alerts_fired(config: ClusterConfig) -> set[str]:
+    fired = ask(observed_url(config), 'count_over_time(ALERTS{alertstate="firing"}[1h])')
+    return {labels["alertname"] for labels, _ in fired}
 
 
 def _order(config: ClusterConfig) -> list[str]:
