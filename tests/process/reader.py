@@ -128,7 +128,9 @@ def stays(shown: Shown) -> bool:
 
 
 def alike(text: str) -> str:
-    """A text without what differs each time: numbers, plurals after them, ids, empty lines, widths of columns."""
+    """A text without what differs each time: numbers, plurals after them, ids, empty lines, widths of columns, and
+    the lines about state digests, which appear only after some seconds."""
+    text = re.sub(r"(?m)^state digests? .*\n?", "", text)
     text = re.sub(r"\s+\n", "\n", f"\n{text}")
     text = re.sub(r"\b[0-9a-f]{64}\b", "HASH", IDS.sub("ID", text))
     text = re.sub(r"\b(\d+ \w+?)s?\b", r"\1", text)

@@ -108,8 +108,11 @@ def test_no_secret_is_shown(disturbed: RunningCluster, secrets: frozenset[bytes]
 
 def test_no_secret_is_in_arguments_or_environment(disturbed: RunningCluster, secrets: frozenset[bytes]) -> None:
     """Other users may read the arguments of a process, its children inherit its environment."""
-    pids = list(processes(disturbed))
-    assert len(pids) == 1 + 4 + 2 * disturbed.config.workers, "up, what it started, and the servers' workers"
+    expected = 1 + 4 + 2 * disturbed.config.workers
+    pids = wait_for(  # a server has one more child while it computes a state digest
+        lambda: found if len(found := list(processes(disturbed))) == expected else None,
+        "up, what it started, and the servers' workers",
+    )
     for pid in pids:
         for file in ("cmdline", "environ"):
             assert not found_in(Path(f"/proc/{pid}/{file}").read_bytes(), secrets)
