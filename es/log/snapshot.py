@@ -1,10 +1,13 @@
-"""Snapshots: data that were computed from a log up to the end of a committed batch. They save reading it all again.
+"""Encode, decode and restore snapshots.
+
+A snapshot holds a projection's state at the end of a committed batch, so that the log need not be replayed from the
+first event.
 
     header    = [format, layout, seq, hash, SHA-256 of the body]       canonical msgpack; of the batch that ends at seq
     signature = Ed25519 of "es snapshot" NUL header; empty if the node has no key
     encoded   = [header, signature, body]
 
-A snapshot only saves time: a process that cannot use it reads the log.
+Snapshots are only an optimization: a process that cannot use one replays the log.
 """
 
 from __future__ import annotations
@@ -24,47 +27,47 @@ _DOMAIN = b"es snapshot\0"
 
 
 class Projection(Protocol):
-    """What is computed from a log, batch by batch: the state of applications, or a history for commands and pages."""
+    """State computed from a log, batch by batch: the applications' state or a read model."""
 
     name: str
-    """The name of its snapshot's file."""
+    """The file name of the projection's snapshot."""
 
     @property
     def layout(self) -> str:
-        """Names the form of what `to_plain` gives. It changes with that form, and with the meaning of stored events."""
+        """The version of the format of `to_plain`. It must change when that format or the meaning of events does."""
         ...
 
     seq: int
-    """The last event that was applied; 0 before the first one."""
+    """The sequence number of the last applied event; 0 before the first."""
 
     def apply(self, batch: Batch) -> None:
-        """Add the next batch."""
+        """Apply the next batch."""
         ...
 
     def to_plain(self) -> Plain:
-        """All of it, equal for equal logs."""
+        """Return the whole state as plain data. Equal logs must produce equal data."""
         ...
 
     def restore(self, plain: Any) -> None:
-        """Take over what `to_plain` gave. Nothing was applied before."""
+        """Load the data that `to_plain` returned into this empty projection."""
         ...
 
 
 class Snapshot(NamedTuple):
-    """A projection after the batch that ends at `seq` with this hash."""
+    """The encoded state of a projection after the batch that ends at `seq` and has the given `hash`."""
 
     seq: int
     hash: bytes
     body: bytes
 
     def is_of(self, log: EventLog) -> bool:
-        """Whether that batch is in the log."""
+        """Return whether `log` contains the batch at which the snapshot was taken."""
         stamp = log.stamp_at(self.seq)
         return stamp is not None and (stamp.last_seq, stamp.hash) == (self.seq, self.hash)
 
 
 class SnapshotUnusable(Exception):
-    """A snapshot must not be used. The reason, as the end of a sentence."""
+    """A snapshot cannot be used. The message gives the reason and is meant to follow a colon."""
 
 
 def state_digest(projection: Projection) -> bytes:
@@ -84,7 +87,7 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
     unless that reproduces the state.
     """
     stamp = log.stamp_at(projection.seq)
-    assert stamp is not None and stamp.last_seq == projection.seq, "whole batches are applied"
+    assert stamp is not None and stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
     body = _body_of(projection)
     digest = sha256(body).digest()
     header = msgpack.packb((FORMAT, projection.layout, stamp.last_seq, stamp.hash, digest))
@@ -97,7 +100,7 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
             )
     signature = b""
     if seed is not None:
-        from es.log.signature import signature_of  # commands that read snapshots need no signatures
+        from es.log.signature import signature_of  # imported late: commands that only read do not need it
 
         signature = signature_of(header, _DOMAIN, seed)
     encoded: bytes = msgpack.packb((header, signature, body))
@@ -105,7 +108,10 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
 
 
 def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snapshot:
-    """The snapshot in these bytes. One of the keys must have signed it, if there are any. Raises SnapshotUnusable."""
+    """Decode and verify a snapshot. Raises SnapshotUnusable.
+
+    Unless `public_keys` is empty, one of them must have signed the snapshot.
+    """
     try:
         header, signature, body = unpack_whole(encoded)
         form, its_layout, seq, hash_, digest = unpack_whole(header)
@@ -113,31 +119,34 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
     except (ValueError, TypeError):
         is_whole = False
     if not is_whole:
-        raise SnapshotUnusable("it is damaged")
+        raise SnapshotUnusable("the snapshot is damaged")
     if public_keys:
         from es.log.signature import is_signature_of
 
         if not is_signature_of(signature, header, _DOMAIN, public_keys):
-            raise SnapshotUnusable("no key of this server that is allowed has signed it")
+            raise SnapshotUnusable("no allowed key of this server has signed it")
     if (form, its_layout) != (FORMAT, layout):
-        raise SnapshotUnusable(f"its layout is {its_layout!r}, and this version has {layout!r}")
+        raise SnapshotUnusable(f"its layout is {its_layout!r}, but this version uses {layout!r}")
     return Snapshot(seq, hash_, body)
 
 
 def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bool:
-    """Whether a new projection comes to the same by the log alone. Raises LogDamaged, UnknownEvent."""
+    """Replay the log into an empty projection and return whether the result equals the snapshot.
+
+    Raises LogDamaged or UnknownEvent.
+    """
     catch_up(projection, log, snapshot.seq)
     return _body_of(projection) == snapshot.body
 
 
 def restore(projection: Projection, snapshot: Snapshot) -> None:
-    """Bring a new projection to where the snapshot was taken."""
+    """Load a snapshot into an empty projection."""
     projection.restore(msgpack.unpackb(snapshot.body, use_list=False))
     projection.seq = snapshot.seq
 
 
 def catch_up(projection: Projection, log: EventLog, until_seq: int) -> None:
-    """Apply the batches that end at `until_seq` or before. Raises LogDamaged, UnknownEvent."""
+    """Apply the batches that end at or before `until_seq`. Raises LogDamaged or UnknownEvent."""
     for batch in log.batches(projection.seq + 1):
         if batch.last_seq > until_seq:
             return

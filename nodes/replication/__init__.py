@@ -1,1 +1,1 @@
-"""The processes' part of the replicated log, whatever application it is for: links, disks, the witness."""
+"""The application-independent parts of server and witness processes: networking, storage and monitoring."""

@@ -1,8 +1,8 @@
-"""What an application brings to a server process (nodes.replication.server).
+"""The interface between an application and a server process (nodes.replication.server).
 
     Application(Lockers(100), Desk, ROLES)
 
-That is its state machine, its side towards clients, and who may say what.
+An application consists of a state machine, a front end that talks to clients, and an authorization table.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ from nodes.transport.sockets import Context
 
 
 class Runtime(NamedTuple):
-    """What a front gets: requests go to the replica, and the front's own sockets and files are registered in the
-    loop."""
+    """The server's resources for a `Front`: the replica to submit requests to, the event loop and the ZeroMQ context.
+    """
 
     replica: Replica
     loop: Loop
@@ -35,60 +35,64 @@ class Runtime(NamedTuple):
 
 
 class Front:
-    """An application's side towards its clients, in one server process.
+    """The base class of an application's client-facing code. Each server process has one instance.
 
-    `on_ready` takes what they ask to the replica, `on_answers` takes them their answers. Whatever else an application
-    has no use for stays as it is here. Everything is called in the loop, but for `status` and `ignored`: nothing may
-    block.
+    Implement `on_ready` to submit client requests to the replica and `on_answers` to send the replies; the other
+    methods are optional. All methods except `status` and `ignored` run in the event loop, and none may block.
     """
 
     door: Door
-    """The port where clients connect. It is replaced when the process gets new keys."""
+    """The listening socket for clients. The server replaces it when the process's keys change."""
 
     metrics: Sequence[Collector] = ()
-    """What `/metrics` shows besides the server's own."""
+    """Collectors to export on `/metrics` in addition to the server's own."""
 
     def on_ready(self, now: Instant) -> None:
-        """There are messages of clients. `door.messages()` gives them."""
+        """Handle incoming client messages, which `door.messages()` returns."""
         raise NotImplementedError
 
     def on_answers(self, effect: Answers, now: Instant) -> None:
-        """Send these answers. What they say has committed."""
+        """Send answers to their clients. The events that they depend on have committed."""
         raise NotImplementedError
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
-        """These events have committed, whether this front asked for them or not."""
+        """Handle newly committed batches, whichever server received the requests."""
 
     def deadline(self) -> int | None:
-        """Boot time in µs at which `on_turn` is to be called at the latest. None: there is no such time."""
+        """Return the latest boot time (µs) at which `on_turn` must be called, or None if there is no deadline."""
         return None
 
     def admit(self, now: Instant) -> object:
-        """A turn ends: submit what has waited for it. It enters the turn's batch."""
+        """Submit queued requests. Called at the end of each loop iteration, before its batch is sealed."""
 
     def on_turn(self, now: Instant) -> None:
-        """A turn ends, and its batch is under way: send what the turn has gathered for clients."""
+        """Send buffered replies. Called at the end of each loop iteration, after the batch is flushed."""
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
-        """JSON documents that the server's HTTP port gives besides its own, by path. Made in another thread: only
-        read."""
+        """Return additional JSON documents for the server's HTTP port, as functions keyed by path.
+
+        The functions run in another thread and must not modify anything.
+        """
         return {}
 
     def status(self) -> Mapping[str, Any]:
-        """What `/status` tells besides the server's own. Called from another thread: only read."""
+        """Return additional fields for `/status`. Runs in another thread and must not modify anything."""
         return {}
 
     def ignored(self) -> Mapping[str, int]:
-        """How many messages were refused or dropped, by reason. Called from another thread: only read."""
+        """Count refused or dropped messages by reason. Runs in another thread and must not modify anything."""
         return {}
 
     def close(self) -> None:
-        """The process ends: release all resources. The server closes the door."""
+        """Release all resources at shutdown. The server closes `door` itself."""
 
 
 class Application(NamedTuple):
-    """All that an application gives a server process. The machine is empty, and the log fills it. `read_models` are
-    for commands that read the log. They are empty, too."""
+    """Everything that a server process needs to run an application.
+
+    `machine` and `read_models` must be empty; they are filled from the log. The server writes snapshots of the read
+    models for commands that read the log.
+    """
 
     machine: Machine
     front: Callable[[Runtime], Front]
@@ -96,6 +100,5 @@ class Application(NamedTuple):
     read_models: Sequence[Projection] = ()
 
     def projections(self) -> Sequence[Projection]:
-        """What snapshots are written of, before the first event: the state, then the read models. All can be pickled.
-        """
+        """Return the empty, picklable projections that have snapshots: the state, then the read models."""
         return Fold([self.machine]), *self.read_models

@@ -1,8 +1,8 @@
-"""Heartbeats: what every server publishes about itself, one UTF-8 frame a beat.
+"""The wire format of the heartbeats that servers publish to clients: one UTF-8 frame each.
 
-`NODE {…}` leaves every beacon interval and is what clients follow. `HB_ALIVE:PRIMARY {…}` (or
-BACKUP) is for older subscribers, who take any beat for a living server: only the active one sends it,
-once a second.
+Clients use `NODE {…}`, which every server sends periodically, to find the primary. `HB_ALIVE:PRIMARY {…}` (or BACKUP)
+is for older subscribers, which treat any heartbeat as proof of a working server; only the active server sends it, once
+a second.
 """
 
 from __future__ import annotations
@@ -23,8 +23,11 @@ _NUMBER_MAX: Final = (1 << 63) - 1
 
 
 class Beat(NamedTuple):
-    """What a server says of itself. `role` is `primary` or `backup`; `requests` its ROUTER's endpoint; `waits_for` is
-    why it answers no requests, as far as it knows. It is left out if there is no reason."""
+    """The status that a server publishes in a heartbeat.
+
+    `role` is `primary` or `backup`, and `requests` is the endpoint of its ROUTER socket. `waits_for` explains why the
+    server is not answering requests; it is omitted from the frame when None.
+    """
 
     node: str
     role: str
@@ -41,7 +44,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 @lru_cache(maxsize=1)
 def encode_node_beat(beat: Beat) -> bytes:
-    """The beat that faculties follow. Cached, because most beats say nothing new."""
+    """Encode a `NODE` heartbeat. The result is cached, because most heartbeats equal the previous one."""
     fields = beat._asdict()
     if beat.waits_for is None:
         del fields["waits_for"]
@@ -49,9 +52,11 @@ def encode_node_beat(beat: Beat) -> bytes:
 
 
 def encode_alive_beat(beat: Beat, *, is_central: bool) -> bytes:
-    """The beat of the active server for older subscribers. `is_central`: it is the node configured as
-    central server, whatever its role is now."""
-    assert beat.active, "a passive server must not look alive to those who take any beat for a living one"
+    """Encode the active server's heartbeat for older subscribers.
+
+    `is_central` is true for the node configured as the central server, regardless of its current role.
+    """
+    assert beat.active, "only the active server may send HB_ALIVE"
     fields = {
         "node": beat.node,
         "role": beat.role,
@@ -63,15 +68,15 @@ def encode_alive_beat(beat: Beat, *, is_central: bool) -> bytes:
 
 
 def decode_node_beat(frame: bytes) -> Beat | None:
-    """A `NODE` beat, or None if the frame is none. Never raises."""
+    """Decode a `NODE` heartbeat, or return None if the frame is not a valid one. Never raises."""
     if len(frame) > BEAT_BYTES_MAX or not frame.startswith(NODE_TOPIC):
         return None
-    return _beat_in(frame)
+    return _parse_beat(frame)
 
 
 @lru_cache(maxsize=BEATS_KEPT)
-def _beat_in(frame: bytes) -> Beat | None:
-    """Cached, because all faculties of a process get the same beats."""
+def _parse_beat(frame: bytes) -> Beat | None:
+    """Parse a heartbeat. The result is cached, because all faculties in a process receive the same frames."""
     try:
         fields = json.loads(frame[len(NODE_TOPIC) :].decode())
         beat = Beat(
@@ -91,18 +96,18 @@ def _beat_in(frame: bytes) -> Beat | None:
 
 def _text(value: Any) -> str:
     if type(value) is str and len(value) <= TEXT_CHARS_MAX:
-        value.encode()  # half a surrogate pair, which an escape can bring in, is a ValueError
+        value.encode()  # raises ValueError for a lone surrogate, which a JSON escape can produce
         return value
-    raise ValueError("text is expected")
+    raise ValueError("expected a string")
 
 
 def _list(value: Any) -> list[Any]:
     if type(value) is list and len(value) <= _SERVERS_MAX:
         return value
-    raise ValueError("a list is expected")
+    raise ValueError("expected a list")
 
 
 def _number(value: Any) -> int:
     if type(value) is int and 0 <= value <= _NUMBER_MAX:
         return value
-    raise ValueError("a number is expected")
+    raise ValueError("expected a non-negative integer")

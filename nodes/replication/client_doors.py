@@ -1,4 +1,4 @@
-"""The ports of a server for its clients: one for requests, and one for heartbeats, which tell them who leads."""
+"""A server's two listening sockets for clients: one for requests, and one for heartbeats that identify the primary."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from nodes.transport.sockets import Context
 
 
 class ClientDoors:
-    """Both ports, open from the beginning. Requests go to the front."""
+    """Open both client sockets, pass incoming requests to the `Front`, and publish heartbeats."""
 
     def __init__(
         self,
@@ -41,7 +41,7 @@ class ClientDoors:
         self.open()
 
     def open(self) -> None:
-        """Listen: anew after `close`."""
+        """Bind both sockets. May be called again after `close`."""
         context, own, security = self._context, self._own, self._authenticator.security
         door = partial(Door, authenticator=self._authenticator, loop=self._loop, context=context)
         self._beats = door(roles.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
@@ -59,6 +59,6 @@ class ClientDoors:
                 self.ignored[PEER_FULL] += 1
 
     def close(self) -> None:
-        """Give back what is open."""
+        """Close the sockets that are open."""
         while self._doors:
             self._doors.pop().close()

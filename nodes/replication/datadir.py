@@ -1,5 +1,8 @@
-"""The data directories of a cluster: an empty log for each server, a first register for the witness; what is checked
-before a server opens its log; and what is made anew once it is damaged or lost."""
+"""Create, check and rebuild a cluster's data directories: the servers' logs and the witness's register.
+
+The register names the primary and the servers in sync. An incarnation is a random id that identifies one data directory
+of a server.
+"""
 
 from __future__ import annotations
 
@@ -24,35 +27,37 @@ from nodes.replication import register_file
 
 REGISTER_FILE = "register"
 KNOWN = "known"
-"""In the directory of a witness that is to be rebuilt: what servers on other machines know."""
+"""The witness's subdirectory for register records saved from servers on other machines, used to rebuild it."""
 FIRST_EPOCH = 1
 
 
 class RegisterMissing(EsError):
-    """The servers have a history and the witness has no register, so it is not known which server may lead."""
+    """The witness has no register although the servers have a history, so it is unknown which server may lead."""
 
     code = "REGISTER_MISSING"
 
 
 class RegistersDiffer(EsError):
-    """Two servers know different registers of one epoch: a witness that was put back has granted it twice."""
+    """Two servers store different registers for one epoch: a witness restored from an old copy granted it twice."""
 
     code = "REGISTERS_DIFFER"
 
 
 def register_path(witness_data: Path) -> Path:
-    """Where the witness with that data directory keeps its register."""
+    """Return the path of the register in a witness's data directory."""
     return witness_data / REGISTER_FILE
 
 
 def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
-    """Make what is missing of a cluster's data directories; a second call changes nothing.
+    """Create the missing data directories of a cluster. A second call changes nothing.
 
-    A server's missing log is made with a new incarnation: a wiped disk is another member. The register
-    (epoch 1, the preferred server primary, all in sync) is made only while every log is empty. A damaged
-    log is left to the server, which says what is wrong with it; with `leaves_unusable`, once there is a register, so
-    is one that is another's, or cannot be opened or made.
-    Raises WrongCluster, RegisterMissing, or what the log and the file system raise.
+    A missing log is created with a new incarnation, because a wiped disk is a different member. The register (epoch 1,
+    the preferred server as primary, all servers in sync) is created only while every log is empty.
+
+    A damaged log is left for its server to report. With `leaves_unusable`, and if a register exists, so is a log that
+    belongs to another server or cannot be opened or created.
+
+    Raises WrongCluster, RegisterMissing, or errors of the log and the file system.
     """
     path = register_path(config.witness.data)
     has_register = config.engine is not None or path.exists()
@@ -67,21 +72,25 @@ def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
         return
     if None in members:
         raise RegisterMissing(
-            f"{path} is missing, but the servers have a history: `aulario witness --rebuild` makes it from what they "
-            "know, once they are stopped"
+            f"{path} is missing, but the servers have a history: stop the servers and run "
+            "`aulario witness --rebuild` to rebuild it from their data"
         )
     register_file.create(path, _first_register(config, [member for member in members if member]).pack())
 
 
 def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
-    """Make a server's missing log and nothing else: what is missing besides may be on other machines.
-    Raises WrongCluster, or what the log and the file system raise."""
+    """Create only this server's log, if it is missing; the other data directories may be on other machines.
+
+    Raises WrongCluster, or errors of the log and the file system.
+    """
     _empty_log_of(config, server)
 
 
 def restore_register(config: ClusterConfig, server: ServerConfig) -> None:
-    """Make the witness's first register for a cluster that one server's log was restored for. It names this server
-    alone, in a later epoch than the log has. Raises what the log and the file system raise."""
+    """Create the witness's register after one server's log has been restored from a backup.
+
+    The register names only this server, in a later epoch than the log's. Raises errors of the log and the file system.
+    """
     log = LmdbLog.open(server.data, readonly=True)
     try:
         member, epoch = Member(server.name, log.identity.incarnation), log.head().epoch + 1
@@ -92,9 +101,9 @@ def restore_register(config: ClusterConfig, server: ServerConfig) -> None:
 
 
 def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> LmdbLog:
-    """Verify a server's log from an event on, and open it.
+    """Verify a server's log starting at event `from_seq`, then open it.
 
-    Raises LogDamaged, LogMissing, LogInUse, WrongCluster or PermissionError, each with one sentence.
+    Raises LogDamaged, LogMissing, LogInUse, WrongCluster or PermissionError, each with a one-line message.
     """
     try:
         verify_in_child(server.data, from_seq, on_progress=lambda seq: logger().info(READING, seq=seq))
@@ -115,13 +124,13 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
 
 
 def is_engines(log: LmdbLog) -> bool:
-    """Whether an engine holds the log, of which this is a server's copy."""
+    """Return whether this log is a server's copy of a log stored in an external engine, such as JetStream."""
     register = log.record(REGISTER)
     return register is not None and ENGINE in unpack_register(register).in_sync
 
 
 def with_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
-    """The damage of a server's log, and what to do about it."""
+    """Return the error with instructions for rebuilding the server's log appended."""
     return LogDamaged(
         f"{damage}; nothing was changed: to rebuild it from its peer run "
         f"`aulario server {server.name} --rebuild --dir {server.data.parent}`"
@@ -129,11 +138,12 @@ def with_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
 
 
 def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
-    """Set a server's damaged log aside and make an empty one, which its peer will fill; give the place of
-    the old one. None, and nothing is changed, if the log is sound.
+    """Move a server's damaged log aside, create an empty one for a peer to fill, and return the old log's new path.
 
-    The new log is a new incarnation: until it is in sync it can not lead, so that what only the damaged
-    one held is not silently given up. Raises LogInUse if the server runs, LogMissing if there is no log, OSError.
+    If the log is intact, change nothing and return None. The new log is a new incarnation, so it cannot lead until it
+    is in sync; events that only the damaged log held are therefore never dropped silently.
+
+    Raises LogInUse if the server is running, LogMissing if there is no log, or OSError.
     """
     try:
         verify_in_child(server.data)
@@ -150,16 +160,21 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
 
 
 class Rebuilt(NamedTuple):
-    """Whether a register was made anew, and the servers that have no directory here, so that their registers are not
-    known."""
+    """The result of `rebuild_witness`.
+
+    `is_anew` is true if a new register was written. `absent` names the servers that have no directory on this machine,
+    whose registers could not be consulted.
+    """
 
     is_anew: bool
     absent: tuple[str, ...]
 
 
 def save_known(server: ServerConfig, witness_data: Path) -> None:
-    """Save what a stopped server knows of the register, for `rebuild_witness` on another machine. Raises LogInUse,
-    LogMissing, LogDamaged, LogWriteFailed, OSError."""
+    """Copy a stopped server's register records into `witness_data`, for `rebuild_witness` on another machine.
+
+    Raises LogInUse, LogMissing, LogDamaged, LogWriteFailed or OSError.
+    """
     place = witness_data / KNOWN / server.name
     log = LmdbLog.open(server.data)
     try:
@@ -174,17 +189,18 @@ def save_known(server: ServerConfig, witness_data: Path) -> None:
 
 
 def known_servers(witness_data: Path) -> list[str]:
-    """The servers for which `save_known` was called."""
+    """Return the names of the servers whose records `save_known` has saved."""
     return sorted(path.name for path in (witness_data / KNOWN).iterdir())
 
 
 def rebuild_witness(config: ClusterConfig) -> Rebuilt:
-    """R10: make the register anew from what the servers know if it is missing, damaged or older than that; the one that
-    was there is set aside. Nothing is changed if it is the newest that is known here.
+    """Rebuild the witness's register from the servers' copies if it is missing, damaged or older than theirs (R10).
 
-    Every server that may have changed the newest one must be stopped, and its directory be here as it was left, or what
-    `save_known` saved of it.
-    Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer, OSError.
+    An existing register is moved aside, or left unchanged if it is the newest one available. Every server that may have
+    changed the newest register must be stopped, and either its unmodified data directory or its output of `save_known`
+    must be on this machine.
+
+    Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer or OSError.
     """
     here = dict(one for server in config.servers for one in _known_by(config, server))
     absent = tuple(server.name for server in config.servers if server.name not in {member.node for member in here})
@@ -198,34 +214,35 @@ def rebuild_witness(config: ClusterConfig) -> Rebuilt:
             stored = None
         newest = newest_known(here.values())
         if stored is not None and (newest is None or stored.epoch > newest.epoch or stored == newest):
-            _forget_known(config)
+            _delete_known(config)
             return Rebuilt(False, absent)
         if newest is None:
-            raise RegisterMissing("no server that is here knows a register: nobody can say who may lead")
+            raise RegisterMissing(
+                "cannot determine the last primary: no server on this machine has a copy of the register"
+            )
         for member in may_have_changed(here.values()) - here.keys():
             raise RegisterMissing(
-                f"who led last can be known only by server {member.node} as it was in epoch {newest.epoch}: bring that "
-                f"data directory (incarnation {member.incarnation})"
+                f"the last primary may be known only by server {member.node} as of epoch {newest.epoch}: copy its "
+                f"data directory (incarnation {member.incarnation}) to this machine"
             )
         registers = (stored, *(known.register for known in here.values()))
         register = _seeded([one for one in registers if one is not None])
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
         register_file.create(path, register.pack())
-        _forget_known(config)
+        _delete_known(config)
         return Rebuilt(True, absent)
     finally:
         lock.release()
 
 
-def _forget_known(config: ClusterConfig) -> None:
-    """Delete what `save_known` saved. The register is as new, and a later `rebuild_witness` must not use older
-    knowledge."""
+def _delete_known(config: ClusterConfig) -> None:
+    """Delete the records saved by `save_known`, so that a later rebuild cannot use outdated ones."""
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
 
 
 def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, Known]]:
-    """The member that has its directory here, if there is one, and what it knows."""
+    """Yield the server's member identity and register records, or nothing if they are not on this machine."""
     saved = config.witness.data / KNOWN / server.name
     try:
         log = LmdbLog.open(saved if saved.exists() else server.data)
@@ -240,7 +257,7 @@ def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Mem
 
 
 def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
-    """The witness's own, None if there is none. Raises LogDamaged, WrongCluster."""
+    """Return the witness's register, or None if there is none. Raises LogDamaged or WrongCluster."""
     record = register_file.load(path)
     if record is None:
         return None
@@ -257,7 +274,8 @@ def _seeded(known: Collection[Register]) -> Register:
 
 
 def _empty_log_of(config: ClusterConfig, server: ServerConfig) -> Member | None:
-    """The owner of a server's log, which is made if there is none; None if the log has a history."""
+    """Create the server's log if it is missing. Return its member identity, or None if it has a history or is damaged.
+    """
     try:
         log = LmdbLog.open(server.data, readonly=True)
     except LogMissing:

@@ -1,4 +1,4 @@
-"""The heartbeats of a server, without the socket that they are sent on."""
+"""Schedule and build a server's heartbeats to clients. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -10,12 +10,14 @@ from es.replication.replica import Replica
 from nodes.replication.beats import Beat, encode_alive_beat, encode_node_beat
 
 ALIVE_US: Final = 1_000_000
-"""Interval of HB_ALIVE, for older subscribers."""
+"""The interval of `HB_ALIVE` heartbeats for older subscribers."""
 
 
 class Heartbeats:
-    """The heartbeats of one server. `requests` is its ROUTER's endpoint, `is_central` tells whether it is the node
-    configured as central server. While it is not active, a heartbeat leaves every `passive_us`."""
+    """Produce a server's heartbeats: every `interval_us` while it is active, otherwise every `passive_us`.
+
+    `requests` is the endpoint of its ROUTER socket. `is_central` is true for the node configured as the central server.
+    """
 
     def __init__(
         self,
@@ -38,17 +40,17 @@ class Heartbeats:
         self._next_alive_us = 0
 
     def hasten(self) -> None:
-        """The role has changed: the next heartbeat is due at once."""
+        """Make the next heartbeat due immediately, for example after a role change."""
         self.next_us = 0
 
     def due(self, now: Instant) -> list[bytes]:
-        """The heartbeats that are due now, each a frame."""
+        """Return the encoded heartbeats that are due now."""
         if now.boot_us < self.next_us:
             return []
         replica = self._replica
         self.next_us = now.next_beat_us(self._interval_us if replica.active else self._passive_us)
         if replica.active and not replica.speaks(now):
-            return []  # R9: while its disk hangs, an active server must seem dead
+            return []  # R9: while its disk hangs, an active server must appear dead
         beat = self._beat(now)
         frames = [encode_node_beat(beat)]
         if beat.active and now.boot_us >= self._next_alive_us:

@@ -1,7 +1,8 @@
-"""A server's links to the other data nodes and to the witness: messages in, effects out.
+"""A server's ZeroMQ connections to the other servers and to the witness.
 
-Per peer: a SUB on its batches, a SUB on its beacons, a DEALER to its repair port. Own: a PUB for each of
-the first two, a ROUTER for the third. What a link cannot take now is lost; the protocol repairs it.
+For each peer, a server has a SUB socket for batches, a SUB socket for beacons and a DEALER to the repair port. It binds
+the matching two PUB sockets and a ROUTER. A message that cannot be sent immediately is dropped; the protocol recovers
+from the loss.
 """
 
 from __future__ import annotations
@@ -40,14 +41,17 @@ from nodes.transport.refusals import IDENTITY
 from nodes.transport.sockets import Context, Socket
 
 TO_FOLLOWER: Final = (Batches, Mismatch, RolledBack)
-"""Answers of a primary: they go back over the connection on which the follower asked."""
+"""The primary's replies, which are sent over the connection on which the follower last sent a message."""
 
 LINK_WHYS: Final = ("malformed", "link full", PEER_GONE, "bad frames", "not its own", "called again")
 
 
 class Links:
-    """All sockets between servers and to the witness. `deliver(message, sender, now)` takes what arrives; the sender is
-    a server's name, WITNESS, or empty if there are no keys and the message does not name its sender."""
+    """Send and receive all messages between this server, its peers and the witness.
+
+    Incoming messages go to `deliver(message, sender, now)`. The sender is a server's name or WITNESS; it is empty if
+    the cluster has no keys and the message does not name its sender.
+    """
 
     def __init__(
         self,
@@ -74,36 +78,36 @@ class Links:
         self.open()
 
     def open(self) -> None:
-        """Listen and connect: anew after `close`."""
+        """Bind and connect all sockets. May be called again after `close`."""
         context, own, security = self._context, self._own, self._authenticator.security
         self._batches = self._door(roles.BATCHES, sockets.batch_pub(context, own.batches, security))
         self._beacons = self._door(roles.BEACONS, sockets.beacon_pub(context, own.beacons, security))
         self._repair = self._door(roles.REPAIR, sockets.repair_router(context, own.repair, security), self._on_repair)
         witness = sockets.witness_dealer(context, self._config.witness.endpoint, security)
-        self._peers[WITNESS] = self._called(witness, roles.WITNESS, principals.WITNESS)
+        self._peers[WITNESS] = self._watch(witness, roles.WITNESS, principals.WITNESS)
         for other in self._config.servers:
             if other.name != own.name:
                 peer = principals.server(other.name)
-                self._peers[other.name] = self._called(
+                self._peers[other.name] = self._watch(
                     sockets.repair_dealer(context, other.repair, peer, security), roles.REPAIR, peer
                 )
-                self._called(sockets.batch_sub(context, other.batches, peer, security), roles.BATCHES, peer)
-                self._called(sockets.beacon_sub(context, other.beacons, peer, security), roles.BEACONS, peer)
+                self._watch(sockets.batch_sub(context, other.batches, peer, security), roles.BATCHES, peer)
+                self._watch(sockets.beacon_sub(context, other.beacons, peer, security), roles.BEACONS, peer)
 
     def _door(self, name: str, bound: Socket, on_ready: Callable[[Instant], None] | None = None) -> Door:
         door = Door(name, bound, self._authenticator, self._loop, self._context, on_ready)
         self._doors.append(door)
         return door
 
-    def _called(self, source: Socket, door: str, peer: Principal) -> Socket:
-        """Read the messages that come on a connection to that port of `peer`."""
+    def _watch(self, source: Socket, door: str, peer: Principal) -> Socket:
+        """Register an outgoing connection to port `door` of `peer` for reading and for reconnection."""
         self._loop.register(source, partial(self._on_ready, source, door, peer))
         self._calls.keep(source)
         self._sources.append(source)
         return source
 
     def tick(self, now: Instant) -> None:
-        """Connect again where libzmq has given up. Call this some times a second."""
+        """Reconnect sockets that libzmq has abandoned. Call this several times per second."""
         self.ignored["called again"] += self._calls.tick(now)
 
     def publish(self, effect: Publish) -> None:
@@ -115,7 +119,7 @@ class Links:
         self._send(self._beacons.socket, pack(effect.beacon))
 
     def tell(self, effect: Tell) -> None:
-        """Send to one node's back channel, or to the witness."""
+        """Send a message to one server or to the witness."""
         if isinstance(effect.message, TO_FOLLOWER):
             follower = self._followers.get(effect.node)
             why = PEER_GONE if follower is None else self._repair.send(follower, pack(effect.message))
@@ -127,7 +131,7 @@ class Links:
             self.ignored[PEER_GONE] += 1
 
     def close(self) -> None:
-        """Close all sockets. Messages that are sent from now on are lost."""
+        """Close all sockets. Messages sent afterwards are lost."""
         for source in self._sources:
             self._loop.unregister(source)
             self._calls.drop(source)
@@ -143,8 +147,8 @@ class Links:
         except zmq.Again:
             self.ignored["link full"] += 1
 
-    # The clock is read once more after what is there was drained: a beacon must never count as heard before it was
-    # sent, whenever this process was frozen, or its primary's lease would outlast our patience (R5, R7).
+    # Read the clock again after draining a socket. If this process was frozen, a beacon could otherwise be timestamped
+    # before it was sent, and this server could take over while the primary's lease is still valid (R5, R7).
 
     def _on_ready(self, source: Socket, door: str, peer: Principal, _: Instant) -> None:
         sender = WITNESS if peer == principals.WITNESS else peer.name
@@ -174,7 +178,7 @@ class Links:
             self._deliver(message, sender, now)
 
     def _remember(self, session: Session, message: Message) -> None:
-        """Remember the connection on which a follower spoke last. Answers go there."""
+        """Remember the connection on which a follower last sent a message, so that replies can use it."""
         if not isinstance(message, Ack | BeaconAck | Fetch) or message.cluster_id != self._config.cluster_id:
             return
         if message.member.node in self._names:

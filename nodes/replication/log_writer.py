@@ -1,8 +1,8 @@
-"""The thread that makes writes durable, so that the loop never waits for a disk (R9).
+"""Write the log in a background thread, so that the event loop never waits for the disk (R9).
 
-Writes are carried out in order; those that wait together become one transaction with one flush. The loop
-learns through a file descriptor which serials are through. A write that fails is the last one: the process
-must end, for what the engine did to its files is unknown.
+Writes are performed in order, and queued writes are merged into one transaction with one flush. A file descriptor
+notifies the loop of completed writes. After a failed write the process must exit, because the state of the storage
+engine's files is unknown.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ from es.log.base import EventLog, Write
 from es.replication.effects import Persist
 
 QUEUE_MAX = 512
-"""Writes that may wait. The core allows far fewer."""
+"""The maximum number of queued writes. The replica never requests nearly as many."""
 
 
 def merged(writes: Sequence[Write]) -> Write:
-    """Several writes as one with the same effect. Only the first may truncate."""
+    """Merge several writes into an equivalent single one. Only the first may truncate."""
     assert all(write.truncate_after is None for write in writes[1:])
     records = {name: value for write in writes for name, value in write.records}
     commits = [write.commit_seq for write in writes if write.commit_seq is not None]
@@ -37,7 +37,7 @@ def merged(writes: Sequence[Write]) -> Write:
 
 
 class LogWriter:
-    """Owns all writing to one log. `ready_fd` becomes readable when there is news for `finished`."""
+    """Perform all writes to one log. `ready_fd` becomes readable when `finished` has a new result."""
 
     def __init__(self, log: EventLog, quarantine: Path, observe_seconds: Callable[[float], None]) -> None:
         self._log = log
@@ -55,13 +55,13 @@ class LogWriter:
     def submit(self, persist: Persist) -> None:
         """Queue a write."""
         with self._changed:
-            assert len(self._queue) < QUEUE_MAX, "the core bounds what it asks to be written"
+            assert len(self._queue) < QUEUE_MAX, "the replica exceeded the write queue limit"
             self._queue.append(persist)
             self._changed.notify()
 
     def finished(self) -> int:
-        """Highest serial that is durable. Raises LogWriteFailed if a write failed."""
-        with suppress(BlockingIOError):  # read before: the answer is the same
+        """Return the serial number of the last durable write. Raises LogWriteFailed if a write failed."""
+        with suppress(BlockingIOError):  # the notification was already consumed
             os.eventfd_read(self.ready_fd)
         with self._changed:
             if self._failure is not None:
@@ -69,7 +69,7 @@ class LogWriter:
             return self._finished_serial
 
     def close(self, time_limit_s: float = 5.0) -> None:
-        """Finish what is queued, then stop."""
+        """Finish the queued writes and stop the thread, waiting at most `time_limit_s`."""
         with self._changed:
             self._stopping = True
             self._changed.notify()
@@ -89,7 +89,7 @@ class LogWriter:
                 self._write(group)
             except LogWriteFailed as error:
                 self._failure = error
-            except Exception as error:  # noqa: BLE001 - whatever it was, the log is not to be trusted
+            except Exception as error:  # noqa: BLE001 - after any error the log cannot be trusted
                 self._failure = LogWriteFailed(f"the log writer failed: {error!r}")
             with self._changed:
                 self._finished_serial = group[-1].serial
@@ -98,7 +98,7 @@ class LogWriter:
                 return
 
     def _take(self) -> list[Persist]:
-        """What can be written at once: up to the next truncation, which must see the log before it."""
+        """Dequeue the writes that can be merged. A truncation starts a new group, since it needs earlier writes."""
         group = [self._queue.popleft()]
         while self._queue and self._queue[0].write.truncate_after is None:
             group.append(self._queue.popleft())
@@ -113,8 +113,10 @@ class LogWriter:
         self._observe_seconds(time.perf_counter() - began)
 
     def _export_suffix(self, seq: int) -> None:
-        """R8: what a truncation removes is kept for people to look at, batch bytes one after another with
-        their lengths in front."""
+        """Save the batches after `seq` to a quarantine file for inspection before they are truncated (R8).
+
+        Each batch is prefixed with its length.
+        """
         suffix = [batch.data for batch in self._log.batches(seq + 1)]
         if not suffix:
             return
@@ -127,4 +129,4 @@ class LogWriter:
                 file.flush()
                 os.fsync(file.fileno())
         except OSError as error:
-            raise LogWriteFailed(f"the divergent suffix cannot be kept in {self._quarantine}: {error}") from error
+            raise LogWriteFailed(f"could not save divergent batches in {self._quarantine}: {error}") from error

@@ -1,4 +1,4 @@
-"""A server that cannot serve logs why, and how far it is."""
+"""Report a server's startup progress, and why it cannot serve, to the log and to systemd."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ EVERY_US: Final = 5_000_000
 
 
 class Progress:
-    """Logs it every EVERY_US, from `now` on."""
+    """Report a replica's progress every EVERY_US, and notify systemd once it has replayed its log."""
 
     def __init__(self, replica: Replica, now: Instant) -> None:
         self._replica = replica
         self._next_us = now.boot_us + EVERY_US
-        self._said_seq = 0
+        self._logged_seq = 0
         self._is_ready = False
 
     def on_turn(self, now: Instant) -> None:
-        """Log why no server leads, and how far a log that is behind has been read."""
+        """Log what the server is waiting for and, while it is behind, how much of the log it has applied."""
         replica, node = self._replica, self._replica.node
         if not self._is_ready and not node.lagging:
             self._is_ready = True
@@ -34,6 +34,6 @@ class Progress:
         notify(STATUS=why or f"follows epoch {node.epoch}")
         if why is not None:
             logger().warning("waiting", why=why, epoch=node.epoch)
-        if node.fold.seq > self._said_seq and (node.lagging or replica.lag_us(now) >= EVERY_US):
-            self._said_seq = node.fold.seq
+        if node.fold.seq > self._logged_seq and (node.lagging or replica.lag_us(now) >= EVERY_US):
+            self._logged_seq = node.fold.seq
             logger().info(READING, seq=node.fold.seq, head=node.chain.head.seq)

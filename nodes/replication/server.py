@@ -1,12 +1,11 @@
-"""A server process: primary or backup, a role at run time.
+"""The server process, which acts as primary or backup as the protocol decides.
 
-    other servers, witness ──── Links ──┐                        ┌─→ LogWriter   make it durable
-    clients ── ClientDoors ──── Front ──┼─→ Replica ─→ effects ──┼─→ Links       tell the others
+    other servers, witness ──── Links ──┐                        ┌─→ LogWriter   write to disk
+    clients ── ClientDoors ──── Front ──┼─→ Replica ─→ effects ──┼─→ Links       send to peers
     the disk ────────────── LogWriter ──┘                        └─→ Front       answer clients
 
-The replica (es.replication.replica) decides everything and touches nothing. `Server` takes to it what comes in, and
-carries out what it asks for. What the log is about, and what clients say, is the application's
-(nodes.replication.application).
+The replica (es.replication.replica) makes all decisions and does no I/O. `Server` feeds it inputs and carries out the
+effects that it returns. The application (nodes.replication.application) defines the events and the client protocol.
 """
 
 from __future__ import annotations
@@ -65,7 +64,7 @@ DOORS: Final = (roles.REQUESTS, roles.HEARTBEATS, roles.BATCHES, roles.BEACONS, 
 
 
 class Server:
-    """One server; a `Participant` of its process's loop."""
+    """Connect a replica to the network, the disk and the application. A `Participant` of the event loop."""
 
     def __init__(
         self,
@@ -124,12 +123,12 @@ class Server:
     # -- the loop
 
     def deadline(self) -> int:
-        """See Participant."""
+        """Return the latest boot time (µs) at which `on_turn` must be called."""
         due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self.front.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
     def on_turn(self, now: Instant) -> None:
-        """Let requests in, seal them as one batch, act on time, and send."""
+        """Admit queued requests, seal them into one batch, run timers and send replies."""
         self.front.admit(now)
         if effects := self.replica.flush(now):
             self._carry_out(effects, now)
@@ -144,7 +143,7 @@ class Server:
             self._loop.stop()
 
     def _on_heartbeat(self, now: Instant) -> None:
-        """Publish a heartbeat, and do all other work that is due some times a second."""
+        """Publish a heartbeat and do the other periodic work."""
         self._clients.publish(now)
         self._links.tick(now)
         self._progress.on_turn(now)
@@ -152,15 +151,15 @@ class Server:
         self._send(self._digests.on_turn(now))
         self.metrics.on_turn(now)
         self._snapshots.on_turn(now, self.replica.node.commit_seq)
-        if self._authenticator.tick(now):  # what was under way on the sockets is repaired or asked again
+        if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
             reopen(self._loop, self._close_sockets, self._open_sockets)
 
     def leave(self, now: Instant) -> None:
-        """SIGUSR1: hand the lead over, if this server has it, and stay."""
+        """Handle SIGUSR1: hand over the primary role, if this server has it, and keep running."""
         self._carry_out(self.replica.leave(now), now)
 
     def end(self, now: Instant) -> None:
-        """SIGTERM: leave, then end. The loop stops once no other node needs this server."""
+        """Handle SIGTERM: leave the cluster gracefully. The loop stops once no other node depends on this server."""
         if not self._is_ending:
             self._is_ending = True
             self._carry_out(self.replica.leave(now, ends=True), now)
@@ -176,7 +175,7 @@ class Server:
     def _on_written(self, now: Instant) -> None:
         self._carry_out(self.replica.persisted(self._writer.finished(), now), now)
 
-    # -- what the replica asks for
+    # -- effects
 
     def _carry_out(self, effects: Sequence[Effect], now: Instant) -> None:
         for effect in effects:
@@ -202,9 +201,9 @@ class Server:
                 case Halt(_, sentence):
                     raise Halted(sentence)
 
-    def _send(self, said: Iterable[Tell]) -> None:
-        for one in said:
-            self._links.tell(one)
+    def _send(self, messages: Iterable[Tell]) -> None:
+        for message in messages:
+            self._links.tell(message)
 
     def _on_role(self, change: RoleChanged, now: Instant) -> None:
         self.metrics.on_role(change, now)
@@ -213,7 +212,7 @@ class Server:
             "role changed", before=change.before.value, role=change.after.value, epoch=change.epoch, why=change.reason
         )
 
-    # -- its sockets, and its end
+    # -- sockets and shutdown
 
     def _open_sockets(self) -> None:
         self._links.open()
@@ -224,12 +223,14 @@ class Server:
         self._links.close()
 
     def close(self) -> None:
-        """Store the commit point if the process ends in good order, sign the last event, finish writing, and release
-        everything."""
+        """Sign the last event, finish pending writes and release all resources.
+
+        After a clean shutdown, also store the commit point.
+        """
         now = read_clock()
         if self._loop.ended_well:
             self._carry_out(self.replica.stop(now), now)
-        is_halted = self.replica.role is Role.HALTED  # then what it holds is not to be vouched for
+        is_halted = self.replica.role is Role.HALTED  # a halted server must not sign its log
         self._send(self._checkpoints.last(now, 0 if is_halted else self.replica.node.chain.durable.seq))
         self._loop.unregister(self._writer.ready_fd)
         self.front.close()
@@ -241,10 +242,10 @@ class Server:
 
 
 def run(config: ClusterConfig, name: str, application: Application) -> None:
-    """Run the server of that name until SIGTERM, at which it leaves in good order, or SIGINT, at which it ends at once.
+    """Run the named server until SIGTERM (graceful shutdown) or SIGINT (immediate shutdown).
 
-    Raises what `open_log` does, KeysError, TooFewDescriptors, LogContradicted, BindFailed, LogWriteFailed, Halted, each
-    with one sentence.
+    Raises the errors of `open_log`, KeysError, TooFewDescriptors, LogContradicted, BindFailed, LogWriteFailed or
+    Halted, each with a one-line message.
     """
     own = config.server(name)
     keys = SigningKeys(config.keys, name)
@@ -255,7 +256,7 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     authenticator = Authenticator(security, loop, context, application.roles, connection_limits(*DOORS))
     server = Server(config, own, log, application, snapshots, keys, loop, context, authenticator)
     host, port = http_address(own.http)
-    loop.stop_on_signals()  # before its HTTP port shows that it is there, and it may be ended
+    loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     loop.on_signal(signal.SIGTERM, server.end)
     loop.on_signal(signal.SIGUSR1, server.leave)
     exporter = Exporter(

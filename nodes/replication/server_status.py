@@ -1,4 +1,4 @@
-"""A server's status over HTTP. Called from the exporter's thread, which only reads."""
+"""A server's HTTP status and health checks. They run in the exporter's thread and must not modify anything."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nodes.transport.authenticator import Authenticator
 
 
 class ServerStatus:
-    """The status of one server."""
+    """Report the status of one server."""
 
     def __init__(
         self,
@@ -36,7 +36,7 @@ class ServerStatus:
         self._authenticator = authenticator
 
     def describe(self) -> dict[str, Any]:
-        """The object of /status."""
+        """Return the JSON object for `/status`."""
         own, replica, node = self._own, self._replica, self._replica.node
         register = node.register
         return {
@@ -65,14 +65,14 @@ class ServerStatus:
         }
 
     def is_active(self) -> bool:
-        """Whether this server answers requests."""
+        """Return whether this server answers requests."""
         return self._replica.active
 
     def is_ready(self) -> bool:
-        """Whether it can serve or take over: it leads, or follows in sync."""
+        """Return whether this server is the active primary or an in-sync backup that could take over."""
         return self._replica.active or self._replica.is_in_sync(read_clock())
 
     def is_backup(self, lag_events: int | None) -> bool:
-        """Whether it is a backup at most that far behind."""
+        """Return whether this server is a ready backup at most `lag_events` behind; None allows any lag."""
         near = lag_events is None or self._replica.lag_events <= lag_events
         return self._replica.leading is None and self.is_ready() and near

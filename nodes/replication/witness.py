@@ -1,4 +1,4 @@
-"""The witness process: a thin shell around es.replication.witness."""
+"""The witness process: sockets, storage and metrics around the protocol in es.replication.witness."""
 
 from __future__ import annotations
 
@@ -37,12 +37,13 @@ from nodes.transport.reopening import reopen
 SHELL_WHYS: Final = ("malformed", PEER_GONE)
 
 MISSING: Final = (
-    "{} is missing: `aulario witness --rebuild` makes it from what the servers know, `aulario init` a new cluster's"
+    "{} is missing: run `aulario witness --rebuild` to rebuild it from the servers, or `aulario init` for a new cluster"
 )
 
 
 class WitnessShell(Collector):
-    """One witness process around its core; a `Participant` of the loop, and its metrics."""
+    """Connect the witness protocol to its socket and register file. Also a loop `Participant` and a metrics collector.
+    """
 
     def __init__(
         self, config: ClusterConfig, loop: Loop, context: sockets.Context, authenticator: Authenticator
@@ -55,7 +56,7 @@ class WitnessShell(Collector):
         register = unpack_register(stored)
         if register.cluster_id != config.cluster_id:
             raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {config.cluster_id!r}")
-        register_file.save(self._path, stored)  # a crash may have left it visible and not durable
+        register_file.save(self._path, stored)  # a crash may have left the file visible but not yet flushed
         names = [server.name for server in config.servers]
         self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
@@ -67,16 +68,16 @@ class WitnessShell(Collector):
         self._open()
 
     def deadline(self) -> int | None:
-        """The next look at the keys. Otherwise a witness only answers."""
+        """Return the time of the next check for changed keys, the witness's only timer."""
         return self._authenticator.deadline()
 
     def on_turn(self, now: Instant) -> None:
-        """Answers have left already."""
+        """Reopen the socket if the keys have changed."""
         if self._authenticator.tick(now):
             reopen(self._loop, self._close_door, self._open)
 
     def close(self) -> None:
-        """Give the socket back."""
+        """Write pending checkpoints and close the socket."""
         self.checkpoints.close()
         self._close_door()
 
@@ -98,7 +99,7 @@ class WitnessShell(Collector):
         assert self._door is not None
         for received in self._door.messages():
             route, session, frames = received.route, received.session, received.frames
-            now = self._loop.clock()  # after it was received: what waited while this process was frozen is old (R16)
+            now = self._loop.clock()  # read after receiving, so that a message delayed by a freeze is old (R16)
             try:
                 message = unpack(frames[0]) if len(frames) == 1 else None
             except RemoteProtocolError:
@@ -109,8 +110,8 @@ class WitnessShell(Collector):
             if session.peer is not None and not roles.may_say(roles.WITNESS, session.peer.principal, message):
                 self._door.refuse(session, IDENTITY, type(message).__name__)
                 continue
-            for told in self.checkpoints.on_message(route, message, now):
-                self._reply(session, pack(told))
+            for reply in self.checkpoints.on_message(route, message, now):
+                self._reply(session, pack(reply))
             if isinstance(message, Checkpointed):
                 continue
             for effect in self.core.step(message, now.boot_us):
@@ -137,7 +138,7 @@ class WitnessShell(Collector):
             self.undelivered += 1
 
     def status(self) -> dict[str, Any]:
-        """The object of /status."""
+        """Return the JSON object for `/status`."""
         register = self.core.register
         assert register is not None
         return {
@@ -153,7 +154,7 @@ class WitnessShell(Collector):
         }
 
     def collect(self) -> Iterator[Metric]:
-        """What Prometheus asks for."""
+        """Yield the witness's Prometheus metrics."""
         register = self.core.register
         assert register is not None
         for name, help_, value in (
@@ -172,8 +173,8 @@ class WitnessShell(Collector):
 def run(config: ClusterConfig) -> None:
     """Run the witness until SIGTERM or SIGINT.
 
-    Raises LogMissing, LogDamaged, LogInUse, WrongCluster, LogWriteFailed, KeysError, TooFewDescriptors,
-    BindFailed, each with one sentence.
+    Raises LogMissing, LogDamaged, LogInUse, WrongCluster, LogWriteFailed, KeysError, TooFewDescriptors or BindFailed,
+    each with a one-line message.
     """
     if not config.witness.data.is_dir():
         raise LogMissing(MISSING.format(config.witness.data))
@@ -183,7 +184,7 @@ def run(config: ClusterConfig) -> None:
     authenticator = Authenticator(security, loop, context, roles.NODES_ALONE, connection_limits(roles.WITNESS))
     shell = WitnessShell(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
-    loop.stop_on_signals()  # before its HTTP port shows that it is there, and it may be ended
+    loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     exporter = Exporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
     logger().info("witness started", endpoint=config.witness.endpoint, epoch=shell.status()["epoch"])
     run_process(loop, shell, exporter.close, shell.close, authenticator.close, loop.close, context.term, lock.release)

@@ -1,4 +1,4 @@
-"""`aulario status`: every process of a cluster, as it answers now."""
+"""`aulario status`: show the current state of every process of a cluster."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, pri
 
 COLUMNS = ("process", "state", "pid", "role", "epoch", "seq", "in_sync", "endpoint")
 VERSION = "version"
-"""The table has this column only if the versions differ."""
+"""The table includes this column only if the processes run different versions."""
 
 WAIT_S: Final = 60
 POLL_S: Final = 0.2
@@ -38,14 +38,13 @@ POLL_S: Final = 0.2
     flag_value=WAIT_S,
     type=click.IntRange(min=1),
     metavar="SECONDS",
-    help=f"First wait until all servers are in sync and every process is up, so long at most (default: {WAIT_S}).",
+    help=f"First wait at most this long for all processes to be up and all servers in sync (default: {WAIT_S}).",
 )
 def status(directory: Path, config_file: Path | None, output: str, wait_s: int | None) -> None:
-    """Ask every process of the cluster in a directory what it is doing. Exit code 3 if none answers, or if --wait
-    was in vain.
+    """Show the state of every process of a cluster. Exit code 3 if none answers, or if --wait times out.
 
-    A process is up, dead, silent (it exists and does not answer), or foreign: another one has its port. The role of
-    a server is primary or backup; the witness names the server that may lead, a faculty follows the one it asks.
+    A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
+    role is primary or backup. The witness names the server that may lead; a faculty follows the server it sends to.
     Below the table are the servers' latest state digests and whether they agree. Standard error explains what running
     servers are waiting for, and at which address a server does not answer a faculty.
 
@@ -64,7 +63,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     processes = processes_in(observed)
     for process in processes:
         if not process["alive"]:
-            process["pid"] = _holder(process)
+            process["pid"] = _lock_holder(process)
     if output == JSON:
         print_json({**observed, "state_digests": agreement(observed["servers"])})
     elif output == CSV:
@@ -81,12 +80,12 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         for line in digest_lines(observed["servers"]):
             click.echo(line)
     for name, who, url in strangers(observed):
-        click.echo(f"{name}'s port is another's: {who} answers at {url}", err=True)
-    strange = _strange_keys(config, processes)
-    for name, key in strange.items():
+        click.echo(f"{name}'s port is used by another process: {who} answers at {url}", err=True)
+    disallowed = _disallowed_keys(config, processes)
+    for name, key in disallowed.items():
         command = f"aulario keys allow {name}.{key}.toml {where_of(directory, config_file)}"
         click.echo(f"{name}'s key is not allowed here: {command}", err=True)
-    for why in _troubles(observed, strange):
+    for why in _warnings(observed, disallowed):
         click.echo(why, err=True)
     if not any(process["alive"] for process in processes):
         which = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
@@ -95,16 +94,19 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         raise Stopped(f"not ready within {wait_s} s: {missing}", UNREACHABLE)
 
 
-def _strange_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
-    """The keys of processes that this machine does not allow, by the process's name."""
+def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
+    """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
     keys = {label(process): process["key"] for process in processes if process["key"]}
     allowed = {one.fingerprint for one in AllowList(config.keys).all()} if keys else set()
     return {name: key for name, key in keys.items() if key not in allowed}
 
 
-def _troubles(observed: Mapping[str, Any], strange: Container[str]) -> Iterator[str]:
-    """What processes that are up wait for. A dead server needs no line: the table shows it. Of one with a `strange`
-    key, that is said."""
+def _warnings(observed: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
+    """Yield messages about running servers that are waiting, differ in state, or do not answer a faculty.
+
+    Dead servers are omitted because the table shows them. Servers in `disallowed` are not reported as unreachable,
+    because their key has already been reported as the cause.
+    """
     up = [server for server in observed["servers"] if server["alive"]]
     for server in up:
         if server["waits_for"]:
@@ -117,13 +119,15 @@ def _troubles(observed: Mapping[str, Any], strange: Container[str]) -> Iterator[
     for faculty in observed["faculties"]:
         for server in up:
             silent = (faculty["unreached"] or {}).get(server["name"])
-            if silent and label(server) not in strange:
+            if silent and label(server) not in disallowed:
                 yield f"{label(server)} does not answer {label(faculty)} at {' and '.join(silent)}"
 
 
-def _holder(process: dict[str, Any]) -> int | None:
-    """The id of a process that holds its data directory on this host, if this user may see it. A process that verifies
-    the log does not count."""
+def _lock_holder(process: dict[str, Any]) -> int | None:
+    """Return the id of the local process that has locked the data directory, if this user can see it.
+
+    Other commands that take the lock, such as log verification, are ignored.
+    """
     pid = holder_of(Path(process["data"]))
     with suppress(OSError):
         words = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
@@ -143,7 +147,7 @@ def _state(process: Mapping[str, Any]) -> str:
 
 
 def _role(process: Mapping[str, Any]) -> str | None:
-    """The role of a process, if it reports one."""
+    """Describe the role of a process, or return None if it reports none."""
     for key, words in (("role", ""), ("primary", "names "), ("follows", "follows ")):
         if process.get(key):
             return f"{words}{process[key]}"

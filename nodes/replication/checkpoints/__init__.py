@@ -1,1 +1,1 @@
-"""Checkpoints: a server signs where its committed log stood, and other nodes keep that."""
+"""Signed checkpoints: each server signs the position and hash of its committed log, and other nodes store copies."""

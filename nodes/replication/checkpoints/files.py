@@ -1,11 +1,11 @@
-"""Where checkpoints lie in the data directory of a server or of the witness.
+"""Read and write the checkpoint files in the data directory of a server or the witness.
 
-    checkpoints       of the server itself: the first of each epoch and one for every SPACING_EVENTS events, appended
-    heads/NODE        the newest of NODE, one of each incarnation: its own beside the log, those of others kept for them
+    checkpoints       the server's own history, append-only: the first of each epoch and one per SPACING_EVENTS events
+    heads/NODE        the newest checkpoint of each incarnation of NODE, which is this server or a peer
 
-Each is a run of records: a length (2 bytes, big-endian), then an encoded checkpoint (es.log.checkpoint). None is
-flushed before the process ends: after a power cut they may be older or torn at their end, which proves
-nothing against this server. Only the copies that other nodes keep do.
+Each file is a sequence of records: a 2-byte big-endian length, then an encoded checkpoint (es.log.checkpoint). The
+files are flushed only at shutdown, so after a power failure they may be outdated or end in a partial record. That is no
+evidence of tampering; only the copies on other nodes provide such evidence.
 """
 
 from __future__ import annotations
@@ -23,38 +23,40 @@ from es.log.checkpoint import SignedCheckpoint, decode, encode
 HISTORY_FILE: Final = "checkpoints"
 HEADS_DIRECTORY: Final = "heads"
 HISTORY_BYTES_MAX: Final = 64 << 20
-"""The most that is read of a history: some 300 000 records, for 300 million events."""
+"""The maximum size read from a history file: about 300,000 records, enough for 300 million events."""
 HEADS_BYTES_MAX: Final = 64 << 10
 _LENGTH_BYTES: Final = 2
 RECORD_BYTES_MAX: Final = _LENGTH_BYTES + CHECKPOINT_BYTES_MAX
 
 
 class Records(NamedTuple):
-    """What a file holds. `torn` is where its sound part ends, if something follows that is no record."""
+    """The checkpoints in a file. `torn` is the offset at which invalid data starts, or None if there is none."""
 
     signed: tuple[SignedCheckpoint, ...]
     torn: int | None
 
 
 def history_path(data: Path) -> Path:
-    """Where the server with that data directory appends its own checkpoints."""
+    """Return the path of the file to which a server appends its own checkpoints."""
     return data / HISTORY_FILE
 
 
 def head_path(data: Path, node: str) -> Path:
-    """Where the newest checkpoints of a node lie in the data directory of itself or of who keeps them."""
+    """Return the path of the file with the newest checkpoints of `node` in the data directory `data`."""
     return data / HEADS_DIRECTORY / node
 
 
 def record(signed: SignedCheckpoint) -> bytes:
-    """One record."""
+    """Encode a checkpoint as a length-prefixed record."""
     encoded = encode(signed)
     return len(encoded).to_bytes(_LENGTH_BYTES, "big") + encoded
 
 
 def read(path: Path, bytes_max: int) -> Records | None:
-    """The records of a file up to the first one that is none; None if there is no file. Signatures are not checked.
-    Raises OSError."""
+    """Read records up to the first invalid one, without checking signatures.
+
+    Return None if the file does not exist. Raises OSError.
+    """
     try:
         with open(path, "rb", opener=open_file) as file:
             content = file.read(bytes_max)
@@ -76,7 +78,7 @@ def read(path: Path, bytes_max: int) -> Records | None:
 
 
 def create(path: Path) -> None:
-    """Make an empty file that is there for good: from now on its absence means something. Raises OSError."""
+    """Create an empty file durably, so that its later absence shows that it was deleted. Raises OSError."""
     append(path, b"", durable=True)
     directory = open_file(path.parent, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -86,14 +88,14 @@ def create(path: Path) -> None:
 
 
 def append(path: Path, records: bytes, *, durable: bool) -> None:
-    """Add records to a file, which is made if missing. Raises OSError; then none of them is there."""
+    """Append records to a file, creating it if necessary. Raises OSError, in which case nothing is appended."""
     fd = open_file(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         length = os.fstat(fd).st_size
         try:
             _write(fd, records)
         except OSError:
-            os.ftruncate(fd, length)  # half a record would hide those that are appended later
+            os.ftruncate(fd, length)  # a partial record would hide all records appended later
             raise
         if durable:
             os.fsync(fd)
@@ -102,9 +104,9 @@ def append(path: Path, records: bytes, *, durable: bool) -> None:
 
 
 def replace(path: Path, signed: Iterable[SignedCheckpoint], *, durable: bool) -> None:
-    """Replace a file as a whole: a reader, also after a kill, sees the old one or the new one. Raises OSError."""
+    """Replace a file atomically, even if the process is killed meanwhile. Raises OSError."""
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    partial = path.with_name(f".{path.name}.new")  # no node's name begins with a dot
+    partial = path.with_name(f".{path.name}.new")  # node names never start with a dot
     fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     try:
         _write(fd, b"".join(map(record, signed)))
@@ -116,7 +118,7 @@ def replace(path: Path, signed: Iterable[SignedCheckpoint], *, durable: bool) ->
 
 
 def cut(path: Path, length: int) -> None:
-    """Remove what follows the sound part of a history. A record behind it would never be read."""
+    """Truncate a history file to its valid part. Records appended after invalid data would never be read."""
     os.truncate(path, length)
 
 

@@ -1,7 +1,7 @@
-"""A server's checkpoints: it signs what it has committed, has others keep that, and believes them before its own disk.
+"""Sign a server's checkpoints, send them to other nodes, and check its log against the copies that they send back.
 
-The shell's duties: `on_committed` with every `Committed`, `on_message` with every Checkpointed, `on_turn` some times a
-second; what they give is sent.
+The server must call `on_committed` for every `Committed` effect, `on_message` for every `Checkpointed` message and
+`on_turn` several times per second, and must send the messages that these methods return.
 """
 
 from __future__ import annotations
@@ -29,15 +29,18 @@ from nodes.replication.checkpoints.schedule import CheckpointSchedule
 from nodes.replication.checkpoints.writer import CheckpointWriter
 
 SAY_US: Final = 1_000_000
-"""Interval at which checkpoints are sent again, because messages may be lost."""
+"""The interval at which checkpoints are resent, because messages may be lost."""
 
 AHEAD_EVENTS_MAX: Final = 1 << 20
-"""Checkpoints of another server's log are kept if it is at most so far ahead of this one."""
+"""A peer's checkpoint is stored only if it is at most this many events ahead of the local log."""
 
 
 class Checkpoints:
-    """Create this before the server opens a port. Raises LogContradicted if its log does not match the checkpoints that
-    it has signed."""
+    """Sign and exchange the checkpoints of one server.
+
+    Create this before the server opens a port. Raises LogContradicted if the log does not match the checkpoints that
+    the server signed earlier.
+    """
 
     def __init__(self, config: ClusterConfig, own: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
         self._own = own.name
@@ -46,11 +49,11 @@ class Checkpoints:
         self._keys = keys
         others = [server.name for server in config.servers if server.name != own.name]
         self._others = (*others, WITNESS)
-        self._say_us = 0
+        self._resend_us = 0
         self._is_contradicted = False
-        lasting, self._newest = self._stored()
+        lasting, self._newest = self._load_own()
         self._schedule = CheckpointSchedule(_head(self._newest), _head(lasting))
-        if (committed := log.batch_at(log.commit_seq())) is not None:  # an earlier life may have ended before it signed
+        if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
             self._schedule.committed(head_of(committed), now_us=0)
         self._writer = CheckpointWriter(own.data)
         self.keeper = CheckpointKeeper(
@@ -59,27 +62,29 @@ class Checkpoints:
 
     @property
     def signed_seq(self) -> int:
-        """Everything up to here is covered by a signature of this server; 0: nothing."""
+        """The last event covered by a signature of this server; 0 if there is none."""
         return _head(self._newest).seq
 
     def on_committed(self, batches: Sequence[Batch], now: Instant) -> None:
-        """These are committed."""
+        """Record that these batches have committed."""
         self._schedule.committed(head_of(batches[-1]), now.boot_us)
 
     def on_turn(self, now: Instant, durable_seq: int) -> list[Tell]:
-        """Sign if that is due, and send again what may have been lost."""
-        said = self._sign(now.boot_us, durable_seq)
-        if now.boot_us >= self._say_us:
-            self._say_us = now.boot_us + SAY_US
+        """Sign a checkpoint if one is due, and return the messages to send, including periodic repeats."""
+        messages = self._sign(now.boot_us, durable_seq)
+        if now.boot_us >= self._resend_us:
+            self._resend_us = now.boot_us + SAY_US
             if self._keys.refresh():
                 self._schedule.begin_again(now.boot_us)
-            said = said or self._announced()
-            said += [Tell(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
-        return said
+            messages = messages or self._announcements()
+            messages += [Tell(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
+        return messages
 
     def on_message(self, message: Checkpointed, now: Instant) -> list[Tell]:
-        """Keep the checkpoint of another node, or compare this log with an own one that was kept there. Raises
-        LogContradicted."""
+        """Store a peer's checkpoint, or check the log against a checkpoint of this server that a peer sent back.
+
+        Raises LogContradicted.
+        """
         signed = self.keeper.read(message.signed, now.boot_us)
         if signed is None:
             return []
@@ -90,11 +95,11 @@ class Checkpoints:
         return [] if newer is None else [Tell(newer.checkpoint.node, _message(newer))]
 
     def last(self, now: Instant, durable_seq: int) -> list[Tell]:
-        """The server ends: sign all that is committed, at once."""
+        """Sign the last committed event immediately. Call this at shutdown."""
         return self._sign(now.boot_us, durable_seq, last=True)
 
     def close(self) -> None:
-        """Store what waits."""
+        """Write pending checkpoints."""
         self._writer.close()
 
     def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[Tell]:
@@ -105,9 +110,9 @@ class Checkpoints:
         self._writer.keep(self._own, [self._newest])
         if due.lasting:
             self._writer.append(self._newest)
-        return self._announced()
+        return self._announcements()
 
-    def _announced(self) -> list[Tell]:
+    def _announcements(self) -> list[Tell]:
         newest = self._newest
         return [] if newest is None else [Tell(node, _message(newest)) for node in self._others]
 
@@ -121,28 +126,30 @@ class Checkpoints:
             self.keeper.ignored[UNSIGNED] += 1
             return
         self._is_contradicted = True
-        raise LogContradicted(self._refusal(what, "kept by another node"))
+        raise LogContradicted(self._contradiction_message(what, "kept by another node"))
 
-    def _refusal(self, what: str, where: str) -> str:
+    def _contradiction_message(self, what: str, where: str) -> str:
         return (
-            f"the log in {self._data} is not what this server had: {what} (a checkpoint {where}); "
+            f"the log in {self._data} contradicts this server's checkpoints: {what} (a checkpoint {where}); "
             f"{how_to_refill(self._own, self._data)}"
         )
 
     def _is_plausible(self, checkpoint: Checkpoint) -> bool:
-        """Whether another server can be so far ahead. A node that lacks more is being filled, and keeps the checkpoint
-        when it is sent again later."""
+        """Return whether a peer's checkpoint is within AHEAD_EVENTS_MAX of the local log.
+
+        A node that is further behind is still catching up, and stores the checkpoint when it is resent later.
+        """
         return checkpoint.seq <= self._log.head().seq + AHEAD_EVENTS_MAX
 
-    # -- what an earlier life has signed
+    # -- checkpoints from earlier runs
 
-    def _stored(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
-        """The last one of the history, and the newest of all."""
+    def _load_own(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
+        """Return the last checkpoint in this server's history, and its newest checkpoint overall."""
         lasting = self._last_own(self._history())
         newest = max((self._last_own(self._heads()), lasting), key=lambda one: _head(one).seq)
         for one in (lasting, newest):
             if one is not None and (what := contradiction(self._log, one.checkpoint)):
-                raise LogContradicted(self._refusal(what, "of its own"))
+                raise LogContradicted(self._contradiction_message(what, "of its own"))
         return lasting, newest
 
     def _history(self) -> Sequence[SignedCheckpoint]:
@@ -152,10 +159,10 @@ class Checkpoints:
             if records is None:
                 checkpoint_files.create(path)
             elif records.torn is not None:
-                logger().warning("the history of checkpoints is torn and goes on from its sound part", path=str(path))
+                logger().warning("truncating an invalid record at the end of the checkpoint history", path=str(path))
                 checkpoint_files.cut(path, records.torn)
         except OSError as error:
-            logger().warning("the history of checkpoints cannot be used", path=str(path), why=error.strerror)
+            logger().warning("could not open the checkpoint history", path=str(path), why=error.strerror)
             return ()
         return () if records is None else records.signed
 
@@ -164,12 +171,12 @@ class Checkpoints:
         try:
             records = checkpoint_files.read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            logger().warning("checkpoints cannot be read", path=str(path), why=error.strerror)
+            logger().warning("could not read checkpoints", path=str(path), why=error.strerror)
             return ()
         return () if records is None else records.signed
 
     def _last_own(self, signed: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
-        """The last checkpoint of this very directory that this server has signed with a key that is allowed."""
+        """Return the last checkpoint that this incarnation signed with a key that is still allowed."""
         identity, keys = self._log.identity, self._keys.of(self._own)
         for one in reversed(signed):
             checkpoint = one.checkpoint
@@ -180,10 +187,10 @@ class Checkpoints:
 
 
 def how_to_refill(server: str, data: Path) -> str:
-    """What to do about a log that was put back to an older state."""
+    """Return instructions for recovering a server whose log was rolled back."""
     where = f"--dir {quote(str(data.parent))}"
     return (
-        f"nothing was changed: to have it filled from its peer, move the directory {data} away and run "
+        f"nothing was changed: to rebuild it from its peer, move the directory {data} away and run "
         f"`aulario init --only {server} {where}`, then `aulario server {server} {where}`"
     )
 

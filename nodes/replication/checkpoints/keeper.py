@@ -1,10 +1,11 @@
-"""Keeps the newest checkpoints of the servers: on each of the others and on the witness.
+"""Store the newest checkpoints of other servers. Every server and the witness do this.
 
-Who alters a log can hash it anew; who rolls a whole directory back takes its own checkpoints along. What others keep
-stays. It is given back to its node now and then, which stops if its log contradicts it.
+An attacker who edits a log can recompute its hashes, and rolling back a data directory also rolls back its checkpoints.
+Copies on other nodes survive both. They are periodically sent back to the originating node, which halts if its log
+contradicts them.
 
-What is kept counts while a key that is allowed now has signed it. A checkpoint of a key that was revoked since
-proves nothing. It stays until a newer one takes its place, because the key may be allowed again.
+A stored checkpoint is valid only while its signing key is allowed. One signed with a revoked key proves nothing, but
+stays until a newer one replaces it, because the key may be allowed again.
 """
 
 from __future__ import annotations
@@ -21,12 +22,14 @@ from nodes.process.logs import logger
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, head_path, read
 
 INCARNATIONS_MAX: Final = 4
-"""Checkpoints that are kept for one node, one for each incarnation. Beyond that, the one with the lowest seq is
-dropped."""
+"""The maximum number of checkpoints per node, one per incarnation. Beyond it, the one with the lowest seq is dropped.
+"""
 
 CHECKS_MAX: Final = 50
-"""Checkpoints that are checked within CHECKS_US, so that a flood of them costs only some milliseconds a second. A node
-signs at most ten a second (nodes.replication.checkpoints.schedule)."""
+"""The maximum number of checkpoints checked per CHECKS_US, so that a flood costs only a few milliseconds per second.
+
+A node signs at most ten per second (nodes.replication.checkpoints.schedule).
+"""
 
 CHECKS_US: Final = 1_000_000
 
@@ -44,9 +47,11 @@ Kept = dict[str, SignedCheckpoint]
 
 
 class CheckpointKeeper:
-    """`names` are the servers of which checkpoints are kept, in `data` (nodes.replication.checkpoints.files). `store`
-    puts what is kept of one of them on disk, without waiting for it. `is_plausible` says whether its node can be so
-    far: one that cannot be would never be followed by a newer one. `ignored` counts what was refused, by reason."""
+    """Validate and store the checkpoints of the servers `names` in the data directory `data`.
+
+    `store` writes one server's checkpoints to disk without blocking. `is_plausible` rejects a checkpoint that is too
+    far ahead, which no genuine one could ever replace. `ignored` counts rejected checkpoints by reason.
+    """
 
     def __init__(
         self,
@@ -62,18 +67,20 @@ class CheckpointKeeper:
         self._store = store
         self._is_plausible = is_plausible
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
-        self._kept = {name: self._stored(head_path(data, name), name) for name in names}
+        self._kept = {name: self._load(head_path(data, name), name) for name in names}
         self._checked: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
         self._checks = 0
         self._checks_from_us = 0
 
     def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
-        """What is kept of a node and counts, a checkpoint of each incarnation."""
-        return tuple(self._believed(node).values()) if node in self._kept else ()
+        """Return the valid stored checkpoints of a node, one per incarnation."""
+        return tuple(self._valid(node).values()) if node in self._kept else ()
 
     def read(self, encoded: bytes, now_us: int) -> SignedCheckpoint | None:
-        """The checkpoint in a message; None, counted, if it is none of this cluster or there are too many. Whether it
-        is signed is not known yet."""
+        """Decode a checkpoint without checking its signature.
+
+        Return None, and count the reason, if it is malformed, belongs to another cluster or exceeds the rate limit.
+        """
         if now_us - self._checks_from_us >= CHECKS_US:
             self._checks, self._checks_from_us = 0, now_us
         self._checks += 1
@@ -91,15 +98,17 @@ class CheckpointKeeper:
         return signed
 
     def take(self, signed: SignedCheckpoint) -> SignedCheckpoint | None:
-        """Keep a checkpoint if it is its node's own and newer than what is kept of that incarnation. If what is kept
-        is newer, that: its node may have forgotten it."""
+        """Store a checkpoint if its node signed it and it is newer than the stored one of that incarnation.
+
+        If the stored checkpoint is newer, return it so that it can be sent back: the node may have been rolled back.
+        """
         checkpoint = signed.checkpoint
         node = checkpoint.node
         if node not in self._kept:
             self.ignored[STRANGER] += 1
             return None
-        believed = self._believed(node)
-        before = believed.get(checkpoint.incarnation)
+        valid = self._valid(node)
+        before = valid.get(checkpoint.incarnation)
         if before == signed:
             return None
         if before is not None and checkpoint.seq < before.checkpoint.seq:
@@ -111,39 +120,39 @@ class CheckpointKeeper:
             self.ignored[IMPLAUSIBLE] += 1
             return None
         if before is not None and checkpoint.seq == before.checkpoint.seq and checkpoint != before.checkpoint:
-            logger().error("a server signed two histories", node=node, seq=checkpoint.seq)
+            logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
             self.ignored[TWO_HISTORIES] += 1
             return None
-        self._keep(signed, self._kept[node], believed)
+        self._keep(signed, self._kept[node], valid)
         return None
 
-    def _keep(self, signed: SignedCheckpoint, kept: Kept, believed: Kept) -> None:
+    def _keep(self, signed: SignedCheckpoint, kept: Kept, valid: Kept) -> None:
         incarnation = signed.checkpoint.incarnation
-        kept[incarnation] = believed[incarnation] = signed
+        kept[incarnation] = valid[incarnation] = signed
         if len(kept) > INCARNATIONS_MAX:
             others = (one for one in kept if one != incarnation)
-            least = min(others, key=lambda one: (one in believed, kept[one].checkpoint.seq))
+            least = min(others, key=lambda one: (one in valid, kept[one].checkpoint.seq))
             del kept[least]
-            believed.pop(least, None)
+            valid.pop(least, None)
         self._store(signed.checkpoint.node, kept.values())
 
-    def _believed(self, node: str) -> Kept:
-        """What is kept of a node and signed with a key that is allowed now."""
+    def _valid(self, node: str) -> Kept:
+        """Return the stored checkpoints of a node that are signed with a currently allowed key."""
         keys = self._keys.of(node)
         checked = self._checked.get(node)
         if checked is None or checked[0] != keys:
-            believed = {inc: one for inc, one in self._kept[node].items() if is_signed_by(one, keys)}
-            if len(believed) < len(self._kept[node]):
-                logger().warning("what is kept of a server is not all signed with a key of it", node=node)
-            checked = self._checked[node] = keys, believed
+            valid = {inc: one for inc, one in self._kept[node].items() if is_signed_by(one, keys)}
+            if len(valid) < len(self._kept[node]):
+                logger().warning("ignoring stored checkpoints that no allowed key has signed", node=node)
+            checked = self._checked[node] = keys, valid
         return checked[1]
 
-    def _stored(self, path: Path, node: str) -> Kept:
-        """What was kept before."""
+    def _load(self, path: Path, node: str) -> Kept:
+        """Load a node's checkpoints from disk."""
         try:
             records = read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            logger().warning("checkpoints cannot be read", path=str(path), why=error.strerror)
+            logger().warning("could not read checkpoints", path=str(path), why=error.strerror)
             return {}
         if records is None:
             return {}
@@ -153,5 +162,5 @@ class CheckpointKeeper:
             if one.checkpoint.node == node
         }
         if records.torn is not None or len(found) < len(records.signed):
-            logger().warning("what is kept of a server is not all of it", node=node, path=str(path))
+            logger().warning("ignoring invalid records in a checkpoint file", node=node, path=str(path))
         return found

@@ -1,4 +1,4 @@
-"""Decides when a server signs a checkpoint. Pure."""
+"""Decide when a server signs a checkpoint. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -7,24 +7,27 @@ from typing import Final, NamedTuple
 from es.log.base import EMPTY, Head
 
 SPACING_EVENTS: Final = 1_000
-"""A batch that passes a multiple of this is signed at once, and its checkpoint is kept for ever."""
+"""A batch that crosses a multiple of this is signed immediately, and its checkpoint is kept permanently."""
 
 DELAY_US: Final = 1_000_000
-"""On a node in sync, a committed event is covered by a signature after this time."""
+"""The maximum time for which a committed event stays unsigned on a node that is in sync."""
 
 INTERVAL_US: Final = 100_000
-"""The least time between two signatures, so that they cost far less than a percent of a core."""
+"""The minimum time between signatures, which keeps their cost far below one percent of a core."""
 
 
 class Due(NamedTuple):
-    """Sign this. `lasting`: add it to the history, too."""
+    """A log position to sign. If `lasting` is true, the checkpoint is also appended to the history."""
 
     head: Head
     lasting: bool
 
 
 class CheckpointSchedule:
-    """`signed` is the newest checkpoint of this log, `kept` the last one of its history; EMPTY if there is none."""
+    """Track which committed events still need a signature.
+
+    `signed` is the log's newest checkpoint and `kept` the last one in its history; each is EMPTY if there is none.
+    """
 
     def __init__(self, signed: Head = EMPTY, kept: Head = EMPTY) -> None:
         self._signed = signed
@@ -34,7 +37,7 @@ class CheckpointSchedule:
         self._signed_us = -INTERVAL_US
 
     def committed(self, head: Head, now_us: int) -> None:
-        """The log is committed up to `head`, the end of a batch."""
+        """Record that the log has committed up to `head`, the end of a batch."""
         if head.seq <= self._newest.seq:
             return
         if self._newest == self._signed:
@@ -42,21 +45,23 @@ class CheckpointSchedule:
         self._newest = head
 
     def begin_again(self, now_us: int) -> None:
-        """The key has changed: nothing counts as signed."""
+        """Treat the whole log as unsigned, because the signing key has changed."""
         self._signed = self._kept = EMPTY
         self._uncovered_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
-        """Boot time (µs) at which the next signature is due; None if nothing can be signed until more is committed or
-        durable. What is not durable here is not signed: a node that is not in sync may learn that a batch is
-        committed before its own disk has it."""
+        """Return the boot time (µs) of the next signature, or None until more events are committed or durable.
+
+        Only locally durable events are signed: a node that is not in sync may learn of a commit before its own disk has
+        the batch.
+        """
         if self._newest == self._signed or self._newest.seq > durable_seq:
             return None
         at_us = self._uncovered_us if self._lasting() else self._uncovered_us + DELAY_US
         return max(at_us, self._signed_us + INTERVAL_US)
 
     def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> Due | None:
-        """What must be signed now, if anything; it counts as signed. `last` does not wait."""
+        """Return the position to sign now, if any, and mark it as signed. With `last`, ignore the delays."""
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None

@@ -1,4 +1,4 @@
-"""The witness's part in checkpoints: it keeps those of every server, and tells a server that returns how far it was."""
+"""Store every server's checkpoints on the witness, and send them back to a server when it reconnects."""
 
 from __future__ import annotations
 
@@ -14,14 +14,17 @@ from nodes.replication.checkpoints.keeper import CheckpointKeeper
 from nodes.replication.checkpoints.writer import CheckpointWriter
 
 KEYS_US: Final = 1_000_000
-"""How often the allow-list is looked at, at most."""
+"""The minimum interval between reloads of the allow-list."""
 
 
 class WitnessCheckpoints:
-    """`on_message` with every message, before the witness's core has it; what it gives goes back on the same route."""
+    """Handle checkpoints on the witness.
+
+    Pass every message to `on_message` before the witness protocol sees it, and send the results back to the sender.
+    """
 
     def __init__(self, config: ClusterConfig, epoch: Callable[[], int]) -> None:
-        """`epoch` gives that of the register: no server can be in a later one."""
+        """`epoch` returns the register's epoch; checkpoints of a later epoch are rejected."""
         self._keys = SigningKeys(config.keys)
         self._writer = CheckpointWriter(config.witness.data)
         self._names = frozenset(server.name for server in config.servers)
@@ -34,8 +37,10 @@ class WitnessCheckpoints:
         self._keys_us = 0
 
     def on_message(self, route: bytes, message: Message, now: Instant) -> list[Checkpointed]:
-        """Keep a checkpoint; to a server that speaks on a new connection, what is kept of it: a node that was rolled
-        back learns it before it learns that it may lead."""
+        """Store an incoming checkpoint, or return a server's stored checkpoints if it uses a new connection.
+
+        A server that was rolled back thus finds out before it is allowed to lead.
+        """
         self._follow_keys(now.boot_us)
         if isinstance(message, Checkpointed):
             return self._take(message, now.boot_us)
@@ -48,7 +53,7 @@ class WitnessCheckpoints:
         return _messages(self.keeper.kept(node))
 
     def close(self) -> None:
-        """Store what waits."""
+        """Write pending checkpoints."""
         self._writer.close()
 
     def _follow_keys(self, now_us: int) -> None:

@@ -1,4 +1,4 @@
-"""Stores checkpoints off the loop: a write to a file may wait for a disk that hangs, the loop may not (R9)."""
+"""Write checkpoints in a background thread, so that a hanging disk cannot block the event loop (R9)."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from es.log.checkpoint import SignedCheckpoint
 from nodes.replication.checkpoints import files as checkpoint_files
 
 APPENDED_MAX: Final = 256
-"""Records of the history that may wait; beyond it they are dropped and counted. The newest is kept all the same."""
+"""The maximum number of queued history records. Further ones are dropped and counted; `heads` is still updated."""
 
 
 class CheckpointWriter:
-    """Writes the files of one data directory. Of a file that is replaced whole only the newest content waits.
+    """Write the checkpoint files of one data directory. For a `heads` file, only the newest content is queued.
 
-    `failures` counts what could not be stored: nothing depends on it, less can be proven.
+    `failures` counts failed and dropped writes. They do not affect service, but leave less evidence for verification.
     """
 
     def __init__(self, data: Path) -> None:
@@ -32,7 +32,7 @@ class CheckpointWriter:
         self._thread.start()
 
     def append(self, signed: SignedCheckpoint) -> None:
-        """Add one to the server's own history."""
+        """Queue a checkpoint for the server's own history."""
         with self._changed:
             if len(self._appended) == APPENDED_MAX:
                 self.failures += 1
@@ -41,13 +41,13 @@ class CheckpointWriter:
             self._changed.notify()
 
     def keep(self, node: str, signed: Iterable[SignedCheckpoint]) -> None:
-        """These are the newest of a node of the configuration."""
+        """Queue a replacement of the newest checkpoints of a configured node."""
         with self._changed:
             self._heads[node] = tuple(signed)
             self._changed.notify()
 
     def close(self, time_limit_s: float = 2.0) -> None:
-        """Store what waits, this time durably, then stop; a disk that hangs is not waited for longer than that."""
+        """Write and flush the queued checkpoints, then stop the thread, waiting at most `time_limit_s`."""
         with self._changed:
             self._stopping = True
             self._changed.notify()

@@ -1,1 +1,1 @@
-"""Snapshots: a server starts from its newest one, and a process beside it writes the next."""
+"""Snapshots: a server starts from its newest one, and a background process writes the next."""

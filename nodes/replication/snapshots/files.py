@@ -1,4 +1,4 @@
-"""The snapshots in a server's data directory: one file for each projection, in `snapshots`."""
+"""Read and write the snapshots in a server's data directory: one file per projection, in `snapshots/`."""
 
 from __future__ import annotations
 
@@ -15,30 +15,33 @@ DIRECTORY: Final = "snapshots"
 
 PIECE_BYTES: Final = 1 << 20
 PAUSE_S: Final = 1 / 8
-"""A snapshot is written at 8 MiB/s, because the disk has to flush the log meanwhile."""
+"""The pause after each piece. It limits writing to 8 MiB/s, so that the disk can still flush the log promptly."""
 
 
 class SnapshotFiles(NamedTuple):
-    """Those in the data directory `data`. `public_keys` are its server's. Without any, signatures are not checked."""
+    """The snapshot files in the data directory `data`.
+
+    `public_keys` are the server's signing keys. If there are none, signatures are not checked.
+    """
 
     data: Path
     public_keys: tuple[bytes, ...]
 
     def read(self, projection: Projection) -> Snapshot:
-        """The snapshot of a projection. Raises SnapshotUnusable."""
+        """Read and verify the snapshot of a projection. Raises SnapshotUnusable."""
         try:
             encoded = self.path(projection).read_bytes()
         except FileNotFoundError:
-            raise SnapshotUnusable("there is none") from None
+            raise SnapshotUnusable("there is no snapshot") from None
         except OSError as error:
-            raise SnapshotUnusable(f"it cannot be read: {error.strerror}") from None
+            raise SnapshotUnusable(f"could not read the snapshot: {error.strerror}") from None
         return decode(encoded, projection.layout, self.public_keys)
 
     def restore(self, projection: Projection, log: EventLog) -> None:
-        """Bring a new projection of `log` to where its snapshot was taken. Raises SnapshotUnusable."""
+        """Load an empty projection of `log` from its snapshot. Raises SnapshotUnusable."""
         snapshot = self.read(projection)
         if not snapshot.is_of(log):
-            raise SnapshotUnusable("it is of another log")
+            raise SnapshotUnusable("the snapshot belongs to another log")
         restore(projection, snapshot)
 
     def write(self, projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> None:
@@ -63,5 +66,5 @@ class SnapshotFiles(NamedTuple):
             partial.unlink(missing_ok=True)
 
     def path(self, projection: Projection) -> Path:
-        """Where the snapshot of a projection is, if there is one."""
+        """Return the path of a projection's snapshot, whether or not it exists."""
         return self.data / DIRECTORY / projection.name

@@ -1,5 +1,7 @@
-"""The process that writes a server's snapshots: `python -m nodes.replication.snapshots.process`. It reads a Job from
-stdin."""
+"""The process that writes a server's snapshots: `python -m nodes.replication.snapshots.process`.
+
+It reads a pickled `Job` from standard input.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,7 @@ from nodes.replication.snapshots.files import SnapshotFiles
 
 
 class Job(NamedTuple):
-    """What is to be written. `projections` have applied nothing yet, `seed` signs, `server` is a process id."""
+    """The input of the snapshot process: empty `projections`, the signing key's `seed`, and the `server`'s pid."""
 
     files: SnapshotFiles
     projections: Sequence[Projection]
@@ -28,8 +30,10 @@ class Job(NamedTuple):
 
 
 def write_snapshots(job: Job) -> None:
-    """Write a snapshot of each projection at the log's commit point. The last one is the beginning. Raises EsError,
-    OSError."""
+    """Write a snapshot of each projection at the log's commit point, starting from its previous snapshot.
+
+    Raises EsError, OSError or SnapshotUnusable.
+    """
     with closing(LmdbLog.open(job.files.data, readonly=True)) as log:
         use_idle_priority()  # not earlier: opening the log takes a lock that the server needs too
         commit_seq = log.commit_seq()
@@ -42,7 +46,7 @@ def write_snapshots(job: Job) -> None:
 
 
 def main() -> None:
-    """End with the server, or with a sentence if the log or the disk does not allow a snapshot."""
+    """Run the job from standard input. Exit with a message if it fails, and immediately if the server exits."""
     job: Job = pickle.load(sys.stdin.buffer)
     die_with_parent(job.server)
     try:

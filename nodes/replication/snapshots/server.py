@@ -1,6 +1,6 @@
-"""A server and its snapshots: it starts from the newest one, and has a process write the next.
+"""Start a server from its newest snapshot, and schedule the writing of new ones.
 
-Each snapshot has a process of its own, so that its memory is free again afterwards.
+Each round of snapshots is written by a new process, so that its memory is released afterwards.
 """
 
 from __future__ import annotations
@@ -31,14 +31,17 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.process import Job
 
 EVENTS: Final = 10_000
-"""New snapshots are written after so many events. A start reads them in less than a second."""
+"""The number of new events that triggers new snapshots. Replaying that many at startup takes less than a second."""
 
 PAUSES: Final = 9
-"""After each writing there is a pause, so many times as long: snapshots take a tenth of the time at most."""
+"""After writing snapshots, wait this many times as long as that took, so that it uses at most a tenth of the time."""
 
 
 class Snapshots:
-    """Call `open_log` first, then `state` whenever the log is to be folded, and `on_turn` some times a second."""
+    """Manage the snapshots of one server.
+
+    Call `open_log` first, `state` whenever the state must be rebuilt, and `on_turn` several times per second.
+    """
 
     def __init__(self, config: ClusterConfig, own: ServerConfig, application: Application, keys: SigningKeys) -> None:
         self._config = config
@@ -47,16 +50,18 @@ class Snapshots:
         self._keys = keys
         self._seed = keys.seed
         self._seq = 0
-        """The last event of the newest snapshots."""
+        """The sequence number of the newest snapshots."""
         self._damage: LogDamaged | None = None
         self._process: subprocess.Popen[bytes] | None = None
         self._started_us = self._next_us = 0
 
-    # -- the start
+    # -- startup
 
     def open_log(self) -> LmdbLog:
-        """Open the log once everything after the snapshot is verified. The events before it are verified from then on.
-        Without a snapshot that can be used, the whole log is verified first. Raises what `datadir.open_log` does."""
+        """Verify the events after the snapshot and open the log. Earlier events are then verified in the background.
+
+        Without a usable snapshot, verify the whole log first. Raises the errors of `datadir.open_log`.
+        """
         try:
             snapshot = self._files().read(self._fold())
             log = datadir.open_log(self._config, self._own, from_seq=snapshot.seq + 1)
@@ -65,7 +70,7 @@ class Snapshots:
                 Thread(target=self._verify_all, name="log-verifier", daemon=True).start()
                 return log
             log.close()
-            why = "it is of another log"
+            why = "the snapshot belongs to another log"
         except SnapshotUnusable as unusable:
             why = str(unusable)
         log = datadir.open_log(self._config, self._own)
@@ -74,7 +79,7 @@ class Snapshots:
         return log
 
     def state(self, log: EventLog) -> Fold:
-        """The state of the newest snapshot; the one before event 1 if there is none."""
+        """Return the state in the newest snapshot, or the empty state if there is no usable snapshot."""
         fold = self._fold()
         with suppress(SnapshotUnusable):
             self._files().restore(fold, log)
@@ -92,28 +97,30 @@ class Snapshots:
         except LogDamaged as damage:
             self._damage = datadir.with_advice(damage, self._own)
         except (LogError, OSError) as error:
-            logger().warning("the events before the snapshot were not verified", why=str(error))
+            logger().warning("could not verify the events before the snapshot", why=str(error))
 
     # -- new snapshots
 
     def on_turn(self, now: Instant, commit_seq: int) -> None:
-        """Begin to write snapshots if there is enough new, or if the server has a new key: what the old one signed may
-        not count much longer. Raises LogDamaged if the log is damaged before the snapshot of the start."""
+        """Start writing snapshots after enough new events, or after a key change, as the old key may be revoked soon.
+
+        Raises LogDamaged if the background verification found damage before the snapshot.
+        """
         if self._damage is not None:
             raise self._damage
         if self._process is not None:
-            self._look_after(self._process, now)
+            self._reap(self._process, now)
         elif self._keys.seed != self._seed or (commit_seq >= self._seq + EVENTS and now.boot_us >= self._next_us):
             self._seq, self._seed, self._started_us = commit_seq, self._keys.seed, now.boot_us
-            self._process = self._begin()
+            self._process = self._start_process()
 
     def close(self) -> None:
-        """End the process. What it has not finished stays as it was."""
+        """Kill the snapshot process. Snapshots that it has not yet replaced stay unchanged."""
         if self._process is not None:
             self._process.kill()
             self._process.wait()
 
-    def _begin(self) -> subprocess.Popen[bytes]:
+    def _start_process(self) -> subprocess.Popen[bytes]:
         job = Job(self._files(), self._application.projections(), self._seed, os.getpid())
         command = [sys.executable, "-m", "nodes.replication.snapshots.process"]
         with memory_file() as file:
@@ -121,7 +128,7 @@ class Snapshots:
             file.seek(0)
             return with_reserve(lambda: subprocess.Popen(command, stdin=file))
 
-    def _look_after(self, process: subprocess.Popen[bytes], now: Instant) -> None:
+    def _reap(self, process: subprocess.Popen[bytes], now: Instant) -> None:
         status = process.poll()
         if status is None:
             return
