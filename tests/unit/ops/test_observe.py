@@ -130,7 +130,8 @@ def test_status_shows_another_clusters_process_on_the_same_port_as_foreign(tmp_p
         shown = aulario("status", "--dir", tmp_path / "two", "-o", "csv")
         assert (shown.returncode, shown.stdout.splitlines()[-1].split(",")[:3]) == (3, ["faculty-1", "foreign", ""])
         who = f"faculty 1 of cluster '{other.cluster_id}'"
-        assert f"faculty-1's port is another's: {who} answers at {other.faculty(1).http}\n" in shown.stderr
+        message = f"faculty-1's port is used by another process: {who} answers at {other.faculty(1).http}\n"
+        assert message in shown.stderr
     finally:
         process.terminate()
         process.communicate()
