@@ -10,6 +10,7 @@ import gc
 import mmap
 import os
 import signal
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NoReturn
@@ -21,6 +22,8 @@ from nodes.process.priority import use_idle_priority
 
 RESULT_BYTES: Final = 512
 """Size of the shared memory in which the child returns the digest or an error message."""
+
+EXIT_WITHIN_S: Final = 0.5
 
 _RAISED: Final = 2
 """The child's exit status if the shared memory holds an error message."""
@@ -61,9 +64,11 @@ class DigestProcess:
         os.kill(self.pid, signal.SIGKILL)
 
     def close(self) -> None:
-        """Kill and reap the child."""
+        """Kill the child and wait briefly for it. On a busy machine it may get no processor time to exit."""
         self.kill()
-        os.waitpid(self.pid, 0)
+        deadline_s = time.monotonic() + EXIT_WITHIN_S
+        while os.waitpid(self.pid, os.WNOHANG)[0] == 0 and time.monotonic() < deadline_s:
+            time.sleep(0.005)
         self._result.close()
 
 

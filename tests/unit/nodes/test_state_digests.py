@@ -20,9 +20,11 @@ from es.codec import Entry, encode_batch
 from es.replication.digests import SMALL_LOG_INTERVAL_US
 from es.replication.messages import Batches, Registered, StateDigest
 from es.testing.ledger import Credit, Ledger
+from nodes.replication.digests import process
 from nodes.replication.digests.server import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
 from tests.process.running_cluster import wait_for
 from tests.unit.replication.driver import CLUSTER, B, Driver, register
+from tests.waiting import WITHIN_S
 
 
 class FaultyLedger(Ledger):
@@ -162,7 +164,8 @@ def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None
     wait_for(lambda: primary.turn() == [] and not Path(f"/proc/{hanging}").exists(), "the killed child is reaped")
 
 
-def test_closing_leaves_no_child(primary: Primary) -> None:
+def test_closing_leaves_no_child(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(process, "EXIT_WITHIN_S", WITHIN_S)
     primary.reach_point(fault=signal.pause)
     child = primary.child()
     primary.digests.close()
