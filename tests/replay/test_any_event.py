@@ -55,7 +55,9 @@ def key_of(allocation):
 
 
 def current_rooms(history):
-    return {key_of(one): {*one.classrooms, *one.labs, *one.mobile} for one in CURRENT.allocations(history)}
+    """Return the rooms of each allocation. Like the server, leave out those whose last room was given back."""
+    rooms = {key_of(one): {*one.classrooms, *one.labs, *one.mobile} for one in CURRENT.allocations(history)}
+    return {key: names for key, names in rooms.items() if names}
 
 
 @seeded
