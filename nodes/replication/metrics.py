@@ -1,6 +1,6 @@
-"""What a server's part of the replicated log counts, as Prometheus reads it (`rsm_…`).
+"""Prometheus metrics of a server's replica (`rsm_…`).
 
-The loop adds to plain integers. The exporter's thread makes metrics of them when it is asked, and only reads.
+The event loop updates plain integers. The exporter's thread only reads them, and builds the metrics at each scrape.
 """
 
 from __future__ import annotations
@@ -22,19 +22,22 @@ from es.replication.replica import Replica
 from es.replication.transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, DISK_BOUNDS_US, FAILOVER_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
+from nodes.replication.recent_failovers import RecentFailovers
 
 ROLES: Final = ("primary", "backup")
 FAILOVER_KINDS: Final = ("failover", "switchover")
 PHASES: Final = ("detect", "promote", "first_reply")
-"""Of a failover: from the last beacon heard until the witness agreed that the primary is silent; from then until
-this server serves; from then until the first answer left (A19)."""
+"""The phases of a failover (A19).
 
-_SETTLED: Final = (Role.LEADING, Role.FOLLOWING)
-"""The roles that last."""
+`detect` lasts from the last beacon until the witness agrees that the primary is silent, and `promote` from then until
+this server serves. `first_reply` is the time that the first answer then takes, without idle time before the request.
+"""
+
+_STABLE_ROLES: Final = (Role.LEADING, Role.FOLLOWING)
 
 
 def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
-    """`rsm_ignored_total`, the same in every process."""
+    """Build `rsm_ignored_total`, which every kind of process exports."""
     family = CounterMetricFamily("rsm_ignored", "Messages and requests refused or dropped, by reason.", labels=["why"])
     for why, count in counts:
         family.add_metric([why], count)
@@ -42,8 +45,11 @@ def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
 
 
 class KernelMetrics(Collector):
-    """The metrics of one server's replica. `ignored_by` gives the counters of every part that refuses anything,
-    `log_bytes` the size of the log in `directory`, `now` the start of the process."""
+    """Collect the metrics of one server's replica.
+
+    `log_bytes` returns the size of the log in `directory`, and `now` is the start of the process. Each callable in
+    `ignored_by` returns one component's counts of dropped messages, by reason.
+    """
 
     def __init__(
         self, node: str, replica: Replica, log_bytes: Callable[[], int], directory: Path, now: Instant
@@ -57,29 +63,31 @@ class KernelMetrics(Collector):
         self._batch = Histogram(BATCH_BOUNDS, per_unit=1)
         self._phases = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in PHASES}
         self._failovers = dict.fromkeys(FAILOVER_KINDS, 0)
+        self.recent_failovers = RecentFailovers(replica)
         self._role_changed_us = now.wall_us
         self._serving_since_us: int | None = None
         self._replayed_us: int | None = None
         self.ignored_by: Sequence[Callable[[], Mapping[str, int]]] = ()
 
-    # -- what happened
+    # -- recording
 
     def observe_fsync(self, seconds: float) -> None:
-        """One write of the log took so long (called from the writer's thread, the only one to do so)."""
+        """Record the duration of one log write. Only the writer's thread may call this."""
         self._fsync.observe(int(seconds * 1e6))
 
     def on_answers(self, effect: Answers, now: Instant) -> None:
-        """Answers leave: a batch with requests has committed, or reads are released."""
+        """Record that answers are being sent, for a committed batch or for reads."""
         if effect.batch is not None:
             self._commit.observe(now.boot_us - effect.sealed_us)
             self._batch.observe(len(effect.batch.entries))
         if self._serving_since_us is not None:
-            self._phases["first_reply"].observe(now.boot_us - self._serving_since_us)
+            requested_us = now.boot_us if effect.batch is None else effect.sealed_us
+            self._phases["first_reply"].observe(now.boot_us - max(self._serving_since_us, requested_us))
             self._serving_since_us = None
 
     def on_role(self, change: RoleChanged, now: Instant) -> None:
-        """The role has changed. A promotion counts as a failover, which ends when this server serves."""
-        if change.after in _SETTLED:
+        """Record a role change. A failover or switchover is counted when this server begins to serve."""
+        if change.after in _STABLE_ROLES:
             self._role_changed_us = now.wall_us
         self._serving_since_us = None
         promotion = self._replica.promotion
@@ -92,17 +100,18 @@ class KernelMetrics(Collector):
             self._serving_since_us = now.boot_us
 
     def on_turn(self, now: Instant) -> None:
-        """A turn of the loop ended: the log is replayed once the state stands at its commit point."""
+        """Expire old failovers, and note when the replay at startup has reached the commit point."""
+        self.recent_failovers.expire(now)
         if self._replayed_us is None and not self._replica.node.lagging:
             self._replayed_us = now.boot_us - self._replica.started_us
 
-    # -- what is
+    # -- collecting
 
     def collect(self) -> Iterator[Metric]:
-        """What Prometheus asks for."""
         yield from self._collect_roles()
         yield from self._collect_log()
         yield from self._collect_failovers()
+        yield from self.recent_failovers.collect()
         yield from self._collect_refusals()
 
     def _collect_roles(self) -> Iterator[Metric]:
@@ -114,14 +123,14 @@ class KernelMetrics(Collector):
         yield role
         yield self._gauge("rsm_active", "1 while this node answers requests.", replica.active)
         yield self._gauge(
-            "rsm_role_changed_timestamp_seconds", "Unix time since which it has its role.", self._role_changed_us / 1e6
+            "rsm_role_changed_timestamp_seconds", "Unix time of the last role change.", self._role_changed_us / 1e6
         )
         yield self._gauge("rsm_epoch", "Epoch this node follows or leads.", replica.node.epoch)
         if replica.has_engine is not None:
-            yield self._gauge("rsm_engine_up", "1 while what holds the log answers.", replica.has_engine)
+            yield self._gauge("rsm_engine_up", "1 while the engine that holds the log responds.", replica.has_engine)
             return
         in_sync = len(register.in_sync) if register is not None else 0
-        yield self._gauge("rsm_in_sync", "Nodes whose copy a commit needs, as this node knows it.", in_sync)
+        yield self._gauge("rsm_in_sync", "Nodes whose copy a commit needs, according to this node.", in_sync)
 
     def _collect_log(self) -> Iterator[Metric]:
         node = self._replica.node
@@ -129,22 +138,22 @@ class KernelMetrics(Collector):
         yield self._gauge("rsm_commit_seq", "Last event known to be committed.", node.commit_seq)
         yield self._gauge("rsm_replication_lag_events", "Events behind the primary.", self._replica.lag_events)
         lag_us = self._replica.lag_us(read_clock())
-        yield self._gauge("rsm_replication_lag_seconds", "For how long behind the primary.", lag_us / 1e6)
+        yield self._gauge("rsm_replication_lag_seconds", "How long it has been behind the primary.", lag_us / 1e6)
         waiting_us = self._replica.uncommitted_us(read_clock())
         yield self._gauge(
-            "rsm_commit_waiting_seconds", "For how long the oldest batch has waited for its commit.", waiting_us / 1e6
+            "rsm_commit_waiting_seconds", "How long the oldest batch has waited for its commit.", waiting_us / 1e6
         )
         yield self._gauge("rsm_log_bytes", "Bytes of batches stored.", self._log_bytes())
         disk = os.statvfs(self._directory)
         yield self._gauge("rsm_disk_bytes", "Size of the disk that the log is on.", disk.f_blocks * disk.f_frsize)
-        yield self._gauge("rsm_disk_free_bytes", "What is free of it.", disk.f_bavail * disk.f_frsize)
+        yield self._gauge("rsm_disk_free_bytes", "Free space on that disk.", disk.f_bavail * disk.f_frsize)
         replayed_us = self._replayed_us
         so_far_us = read_clock().boot_us - self._replica.started_us if replayed_us is None else replayed_us
-        yield self._gauge("rsm_replay_seconds", "Time of folding the log at the start, so far.", so_far_us / 1e6)
+        yield self._gauge("rsm_replay_seconds", "Time spent replaying the log at startup.", so_far_us / 1e6)
         for name, help_, histogram in (
             ("rsm_fsync_seconds", "Time of one durable write of the log.", self._fsync),
-            ("rsm_commit_seconds", "Time from sealing a batch that somebody waits for to its commit.", self._commit),
-            ("rsm_batch_events", "Events in one such batch.", self._batch),
+            ("rsm_commit_seconds", "Time from sealing a batch with client requests to its commit.", self._commit),
+            ("rsm_batch_events", "Events per batch with client requests.", self._batch),
         ):
             yield HistogramMetricFamily(name, help_, buckets=histogram.buckets(), sum_value=histogram.sum)
 
@@ -153,7 +162,7 @@ class KernelMetrics(Collector):
         for kind, count in self._failovers.items():
             failovers.add_metric([kind], count)
         yield failovers
-        seconds = HistogramMetricFamily("rsm_failover_seconds", "Phases of taking over.", labels=["phase"])
+        seconds = HistogramMetricFamily("rsm_failover_seconds", "Failover duration by phase.", labels=["phase"])
         for phase, histogram in self._phases.items():
             seconds.add_metric([phase], histogram.buckets(), histogram.sum)
         yield seconds
@@ -164,10 +173,10 @@ class KernelMetrics(Collector):
             total.update(counts())
         yield ignored_family(total.items())
         ignored = self._replica.node.ignored
-        yield CounterMetricFamily("rsm_stale_epoch", "Messages of an epoch that is over.", value=ignored["stale epoch"])
+        yield CounterMetricFamily("rsm_stale_epoch", "Messages from an old epoch.", value=ignored["stale epoch"])
         yield CounterMetricFamily(
             "rsm_digest_mismatch",
-            "Acknowledgements of a history that is not this primary's.",
+            "Acknowledgements whose hash differs from this primary's log.",
             value=ignored["acknowledged another chain"],
         )
 

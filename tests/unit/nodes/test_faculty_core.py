@@ -218,6 +218,15 @@ def test_a19_an_outage_lasts_from_the_last_beat_to_the_next_server_and_to_the_fi
     assert only(faculty.hear(Res("t2", "DENIED"), server="b"), OutageTimed) == [], "once an outage"
 
 
+def test_a19_time_without_requests_is_not_part_of_an_outage(faculty: Faculty) -> None:
+    faculty.pass_ms(700, beats_of=None)
+    faculty.beat("b", epoch=2)
+    faculty.pass_ms(45_000, beats_of="b", epoch=2)
+    faculty.ask()
+    faculty.pass_ms(50, beats_of="b", epoch=2)
+    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), OutageTimed) == [OutageTimed("first_result", 50 * MS)]
+
+
 def test_a06_a_request_without_active_server_waits_for_one() -> None:
     faculty = Faculty()
     assert faculty.ask() == []

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from prometheus_client import CollectorRegistry
 
+from es.codec import BatchBuilder
+from es.replication import events
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged
 from es.replication.instant import Instant
@@ -14,6 +17,7 @@ from es.replication.leading import Flight
 from es.replication.transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, Histogram
 from nodes.replication.metrics import KernelMetrics
+from nodes.replication.recent_failovers import EXPORTED_FOR_US, FAILOVERS_MAX, RecentFailovers
 from projections.rooms import machine
 from projections.rooms.commands import Reserve
 from tests.unit.nodes.simulated_server import SimulatedServers
@@ -122,11 +126,54 @@ def test_a_failover_is_timed_by_phase_from_what_the_replica_knows(servers: Simul
 
     servers.cluster.request("b", "waiter", machine.NAME, SOL)
     servers.cluster.run_for(100_000)
-    served = Instant(promotion.began_us + 30_000 + 45_000, 0)
+    requested_us = promotion.began_us + 44_000_000  # the idle time before the request does not count
+    answers = replace(servers.answers[-1], sealed_us=requested_us)
     for _ in range(2):
-        shown.metrics.on_answers(servers.answers[-1], served)
+        shown.metrics.on_answers(answers, Instant(requested_us + 45_000, 0))
     assert shown.value("rsm_failover_seconds_sum", phase="first_reply") == 0.045
     assert shown.value("rsm_failover_seconds_count", phase="first_reply") == 1, "once a failover"
+
+
+def failovers_of(recent: RecentFailovers) -> dict[int, float]:
+    """Return the exported duration of each failover, by epoch."""
+    durations: dict[int, float] = {}
+    for sample in list(recent.collect())[1].samples:
+        epoch = int(sample.labels["epoch"])
+        durations[epoch] = durations.get(epoch, 0) + sample.value
+    return durations
+
+
+def test_a_restarted_server_reports_the_failover_that_it_missed(servers: SimulatedServers) -> None:
+    cluster, recent = servers.cluster, {"b": RecentFailovers(servers.replica("b"))}
+
+    def on_committed(node, effect) -> None:
+        failovers = recent.setdefault(node.name, RecentFailovers(node.replica))
+        failovers.on_committed(effect.batches, cluster.clock(node.name))
+
+    cluster.on_committed = on_committed
+    crashed_us = cluster.clock("b").boot_us
+    cluster.crash("a")
+    cluster.run_until(lambda: servers.replica("b").active, 5_000_000, "b serves")
+    outage_s, epoch = (cluster.clock("b").boot_us - crashed_us) / 1e6, servers.replica("b").node.epoch
+    cluster.restart("a")
+    cluster.run_until(cluster.in_sync, 5_000_000, "a is in sync")
+    cluster.run_for(1_000_000)
+    for name in "ab":
+        assert failovers_of(recent[name]) == {epoch: pytest.approx(outage_s, abs=0.06)}, "within a beacon interval"
+    assert failovers_of(recent["b"])[epoch] > failovers_of(recent["a"])[epoch], "only b saw the first commit"
+
+
+def test_recent_failovers_are_bounded_in_number_and_age(servers: SimulatedServers) -> None:
+    recent = RecentFailovers(servers.replica("b"))
+    first = servers.replica("a").node.chain.batch_at(1)
+    causes = ["failover"] * (FAILOVERS_MAX + 1) + ["switchover", "start", "grow"]
+    for epoch, cause in enumerate(causes, 1):
+        builder = BatchBuilder(epoch, 1, first.prev_hash, epoch)
+        builder.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a",), cause, 500, 250)))
+        recent.on_committed([builder.seal()] * 2, servers.now)
+    assert failovers_of(recent) == dict.fromkeys(range(2, FAILOVERS_MAX + 2), 0.75)
+    recent.expire(Instant(0, EXPORTED_FOR_US + FAILOVERS_MAX))
+    assert list(failovers_of(recent)) == [FAILOVERS_MAX + 1]
 
 
 def test_replaying_ends_when_the_state_stands_at_the_commit_point(servers: SimulatedServers, tmp_path: Path) -> None:
@@ -149,8 +196,8 @@ def test_a_start_is_no_failover(servers: SimulatedServers, tmp_path: Path) -> No
 
 def test_the_bounds_of_a_histogram_belong_to_the_bucket_below() -> None:
     histogram = Histogram(BATCH_BOUNDS, per_unit=1)
-    for events in (1, 2, 3, 4_096, 4_097):
-        histogram.observe(events)
+    for size in (1, 2, 3, 4_096, 4_097):
+        histogram.observe(size)
     buckets = dict(histogram.buckets())
     assert (buckets["1.0"], buckets["2.0"], buckets["4.0"]) == (1, 2, 3)
     assert (buckets["4096.0"], buckets["+Inf"]) == (4, 5)
