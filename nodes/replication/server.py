@@ -189,6 +189,7 @@ class Server:
                     self.front.on_answers(effect, now)
                 case Committed(batches):
                     self.front.on_committed(batches)
+                    self.metrics.recent_failovers.on_committed(batches, now)
                     self._checkpoints.on_committed(batches, now)
                 case Tell():
                     self._links.tell(effect)
