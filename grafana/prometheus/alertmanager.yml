@@ -1,4 +1,4 @@
-# An example of routing: what is critical wakes somebody, the rest waits for the morning. Put your own receivers in.
+# Example routing: critical alerts go to a pager, the rest to mail. Replace the receivers with your own.
 # Check it: amtool check-config alertmanager.yml; amtool config routes test --config.file=alertmanager.yml severity=critical
 route:
   receiver: mail
@@ -15,19 +15,19 @@ route:
       repeat_interval: 1h
 
 inhibit_rules:
-  # Nothing is answered anyway: slowness and refusals are its consequence.
+  # Without a primary, slow and refused requests are only symptoms.
   - source_matchers: [alertname = NoPrimary]
     target_matchers: [alertname =~ "LatencySLO|Overloaded|ExpirySpike|BackupMissing|LagHigh"]
     equal: [cluster]
-  # A backup that is not counted in is behind.
+  # A backup that is out of sync also lags.
   - source_matchers: [alertname = BackupMissing]
     target_matchers: [alertname = LagHigh]
     equal: [cluster]
-  # With too few stores some are missing.
+  # StorageDown implies StoreMissing.
   - source_matchers: [alertname = StorageDown]
     target_matchers: [alertname = StoreMissing]
     equal: [cluster]
-  # Each of many failovers need not be told.
+  # While flapping, do not report each failover.
   - source_matchers: [alertname = FailoverFlapping]
     target_matchers: [alertname = FailoverSlow]
     equal: [cluster]

@@ -1,210 +1,324 @@
+# Alerts. Each has a section in docs/alerts.md and tests in alerts_test.yml. They need the rules in recording.yml.
+#
+# increase() extrapolates to fractions and misses events before a process's first scrape. Rules that count events
+# therefore take the first of these that applies:
+#   1. the difference between now and the start of the window, if the same process reported both;
+#   2. the counter itself, if its process has just started and no reset is visible in the window;
+#   3. the rounded increase(), across a restart or a gap in the scrapes.
 groups:
-  - name: "aulario-alerts"
+  - name: aulario-alerts
     rules:
-      - alert: "NoPrimary"
-        expr: "cluster:rsm_primaries:sum == 0"
-        for: "10s"
+      - alert: NoPrimary
+        expr: |
+          cluster:rsm_primaries:sum == 0
+        for: 10s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no primary"
-          description: "No server of {{ $labels.cluster }} leads: no request is answered until one does."
-          runbook_url: "docs/alerts.md#noprimary"
-      - alert: "TwoPrimaries"
-        expr: "cluster:rsm_primaries:sum > 1"
-        for: "15s"
+          description: "Requests are not answered until a server becomes primary."
+          runbook_url: docs/alerts.md#noprimary
+
+      - alert: TwoPrimaries
+        expr: |
+          cluster:rsm_primaries:sum > 1
+        for: 15s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "{{ $value }} servers of cluster {{ $labels.cluster }} take themselves for primary"
-          description: "The one with the lower epoch is cut off and can commit nothing; two with the same epoch must never be."
-          runbook_url: "docs/alerts.md#twoprimaries"
-      - alert: "DigestMismatch"
-        expr: "sum by (cluster, instance) (rsm_digest_mismatch_total) > 0"
-        for: "0s"
+          summary: "{{ $value }} servers of cluster {{ $labels.cluster }} report the primary role"
+          description: "The one with the lower epoch is cut off and cannot commit. Equal epochs indicate a bug."
+          runbook_url: docs/alerts.md#twoprimaries
+
+      - alert: DigestMismatch
+        expr: |
+          sum by (cluster, instance) (rsm_digest_mismatch_total unless on (cluster, instance) up == 0) > 0
+        for: 0s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "{{ $labels.instance }} heard an acknowledgement of a history that is not its own"
-          description: "Two logs of {{ $labels.cluster }} differ where they must be equal. Refused so far: {{ $value }}."
-          runbook_url: "docs/alerts.md#digestmismatch"
-      - alert: "BackupMissing"
-        expr: "cluster:rsm_in_sync:primary < count by (cluster) (up{job=\"aulario-server\"}) or count by (cluster) (up{job=\"aulario-server\"} == 1) < count by (cluster) (up{job=\"aulario-server\"})"
-        for: "1m"
+          summary: "{{ $labels.instance }} received an acknowledgement for a different log"
+          description: "Two logs of {{ $labels.cluster }} differ. Acknowledgements rejected so far: {{ $value }}."
+          runbook_url: docs/alerts.md#digestmismatch
+
+      - alert: StateMismatch
+        expr: |
+          max by (cluster) (rsm_state_diverged unless on (cluster, instance) up == 0) == 1
+        for: 0s
         labels:
-          severity: "critical"
+          severity: critical
+        annotations:
+          summary: "The servers of cluster {{ $labels.cluster }} computed different states from the same log"
+          description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
+          runbook_url: docs/alerts.md#statemismatch
+
+      - alert: BackupMissing
+        expr: |
+          (cluster:rsm_in_sync:primary unless on (cluster) cluster:rsm_primaries:sum == 0)
+            < count by (cluster) (up{job="aulario-server"})
+          or sum by (cluster) (up{job="aulario-server"}) < count by (cluster) (up{job="aulario-server"})
+        for: 1m
+        labels:
+          severity: critical
         annotations:
           summary: "Copies left in cluster {{ $labels.cluster }}: {{ $value }}"
-          description: "A server is not in sync: what is confirmed now lacks its copy, and one more failure stops the service."
-          runbook_url: "docs/alerts.md#backupmissing"
-      - alert: "NothingCommits"
-        expr: "cluster:rsm_commit_waiting_seconds:newest > 2"
-        for: "10s"
+          description:
+            "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+          runbook_url: docs/alerts.md#backupmissing
+
+      - alert: NothingCommits
+        expr: |
+          cluster:rsm_commit_waiting_seconds:newest > 2 unless on (cluster) cluster:rsm_primaries:sum == 0
+        for: 10s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has confirmed nothing for {{ $value | humanizeDuration }}"
-          description: "Its primary waits for a copy that does not come, and cannot go on alone before the witness says so."
-          runbook_url: "docs/alerts.md#nothingcommits"
-      - alert: "LagHigh"
-        expr: "max by (cluster, instance) (rsm_replication_lag_seconds) > 2"
-        for: "30s"
+          summary: "Cluster {{ $labels.cluster }} has committed nothing for {{ $value | humanizeDuration }}"
+          description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
+          runbook_url: docs/alerts.md#nothingcommits
+
+      - alert: LagHigh
+        expr: |
+          max by (cluster, instance) (rsm_replication_lag_seconds unless on (cluster, instance) up == 0) > 2
+        for: 30s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its primary"
-          description: "A backup of {{ $labels.cluster }} does not keep up: it slows every commit down, or is dropped."
-          runbook_url: "docs/alerts.md#laghigh"
-      - alert: "WitnessMissing"
-        expr: "up{job=\"aulario-witness\"} == 0"
-        for: "30s"
+          description: "A backup of {{ $labels.cluster }} is not keeping up. It slows every commit until it is dropped."
+          runbook_url: docs/alerts.md#laghigh
+
+      - alert: WitnessMissing
+        expr: |
+          up{job="aulario-witness"} == 0
+        for: 30s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "The witness of cluster {{ $labels.cluster }} does not answer"
-          description: "While every server in sync lives, service goes on; but no role can change: if one of them dies now, it stops."
-          runbook_url: "docs/alerts.md#witnessmissing"
-      - alert: "EngineMissing"
-        expr: "rsm_engine_up == 0"
-        for: "30s"
+          summary: "The witness of cluster {{ $labels.cluster }} does not respond"
+          description: "Service continues, but failover is impossible: it stops if an in-sync server fails now."
+          runbook_url: docs/alerts.md#witnessmissing
+
+      - alert: EngineMissing
+        expr: |
+          rsm_engine_up == 0 unless on (cluster, instance) up == 0
+        for: 30s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has no answer from the engine that holds the log"
-          description: "It can neither lead nor follow. If no server of {{ $labels.cluster }} has one, nothing is confirmed."
-          runbook_url: "docs/alerts.md#enginemissing"
-      - alert: "FailoverSlow"
-        expr: "sum by (cluster) (cluster_phase:rsm_failover_seconds:mean10m{phase=~\"detect|promote\"}) > 3"
-        for: "0s"
+          summary: "{{ $labels.instance }} cannot reach the engine that holds the log"
+          description:
+            "It can be neither primary nor backup. If no server of {{ $labels.cluster }} reaches it, nothing commits."
+          runbook_url: docs/alerts.md#enginemissing
+
+      - alert: FailoverSlow
+        expr: |
+          max by (cluster) (
+            sum by (cluster, epoch) (max by (cluster, epoch, phase) (max_over_time(rsm_recent_failover_seconds[10m])))
+            and on (cluster, epoch) max_over_time(rsm_recent_failover_timestamp_seconds[10m]) > time() - 600
+          ) > 3
+          # Older servers export only a histogram.
+          or sum by (cluster) (cluster_phase:rsm_failover_seconds:mean10m{phase=~"detect|promote"}) > 3
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "A failover of cluster {{ $labels.cluster }} took {{ $value | humanizeDuration }}"
-          description: "From the last sign of the old primary until the new one served, without the clients' own retries."
-          runbook_url: "docs/alerts.md#failoverslow"
-      - alert: "FailoverFlapping"
-        expr: "sum by (cluster) (increase(rsm_failovers_total[15m])) > 2.5"
-        for: "0s"
+          description: "Measured from the old primary's last beacon until the new primary served requests."
+          runbook_url: docs/alerts.md#failoverslow
+
+      - alert: FailoverFlapping
+        expr: |
+          count by (cluster) (
+            max by (cluster, epoch) (max_over_time(rsm_recent_failover_timestamp_seconds[15m])) > time() - 900
+          ) >= 3
+          # Older servers export only a counter.
+          or sum by (cluster) (round(increase(rsm_failovers_total{kind="failover"}[15m]))) >= 3
+            unless on (cluster) max_over_time(rsm_recent_failover_timestamp_seconds[15m])
+        for: 0s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has changed its primary {{ $value | humanize }} times in 15 minutes"
-          description: "Each change costs its clients about a second; something fails again and again."
-          runbook_url: "docs/alerts.md#failoverflapping"
-      - alert: "FsyncSlow"
-        expr: "cluster_instance:rsm_fsync_seconds:p99_5m > 0.1"
-        for: "2m"
+          summary: "Cluster {{ $labels.cluster }} had {{ $value }} failovers in 15 minutes"
+          description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
+          runbook_url: docs/alerts.md#failoverflapping
+
+      - alert: FsyncSlow
+        expr: |
+          cluster_instance:rsm_fsync_seconds:p99_5m > 0.1 unless on (cluster, instance) up == 0
+        for: 2m
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
-          description: "99th percentile of the last five minutes. A write longer than stall_ms makes a server seem dead."
-          runbook_url: "docs/alerts.md#fsyncslow"
-      - alert: "LatencySLO"
-        expr: "cluster:aulario_slow:ratio_5m > 0.144 and cluster:aulario_slow:ratio_1h > 0.144"
-        for: "1m"
+          description:
+            "99th percentile of the last five minutes. A write longer than stall_ms makes a server seem dead."
+          runbook_url: docs/alerts.md#fsyncslow
+
+      - alert: LatencySLO
+        expr: |
+          cluster:aulario_slow:ratio_5m > 0.144 and cluster:aulario_slow:ratio_1h > 0.144
+        for: 1m
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.cluster }} are slower than half a second"
-          description: "At this rate the month's budget of one in a hundred is spent within two days."
-          runbook_url: "docs/alerts.md#latencyslo"
-      - alert: "Overloaded"
-        expr: "cluster:aulario_busy:rate1m > 10"
-        for: "30s"
+          summary:
+            "{{ $value | humanizePercentage }} of the requests of {{ $labels.cluster }} are slower than half a second"
+          description: "At this rate, the monthly error budget of 1% is spent in about two days."
+          runbook_url: docs/alerts.md#latencyslo
+
+      - alert: Overloaded
+        expr: |
+          cluster:aulario_busy:rate1m > 10 unless on (cluster) cluster:rsm_primaries:sum == 0
+        for: 30s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "Cluster {{ $labels.cluster }} refuses {{ $value | humanize }} requests a second"
-          description: "More is asked than fits the bounds; faculties ask again, programs wait longer or are told UNAVAILABLE."
-          runbook_url: "docs/alerts.md#overloaded"
-      - alert: "LimitReached"
-        expr: "sum by (cluster) (increase(aulario_refusals_total{code=\"LIMIT_REACHED\"}[5m])) > 0"
-        for: "0s"
+          description: "The servers' queues are full. Faculties retry; programs wait longer or receive UNAVAILABLE."
+          runbook_url: docs/alerts.md#overloaded
+
+      - alert: LimitReached
+        expr: |
+          sum by (cluster) (
+            aulario_refusals_total{code="LIMIT_REACHED"}
+              - aulario_refusals_total{code="LIMIT_REACHED"} offset 5m
+              and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 5m
+            or aulario_refusals_total{code="LIMIT_REACHED"}
+              and on (cluster, instance) process_start_time_seconds > time() - 360
+              unless resets(aulario_refusals_total{code="LIMIT_REACHED"}[5m]) > 0
+            or round(increase(aulario_refusals_total{code="LIMIT_REACHED"}[5m]))
+          ) > 0
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "Cluster {{ $labels.cluster }} refused {{ $value | humanize }} requests that somebody's share has no room for"
-          description: "A program or faculty has used up its part of what the servers, or the faculty's process, remember. It stays so until somebody acts."
-          runbook_url: "docs/alerts.md#limitreached"
-      - alert: "LabsExhausted"
-        expr: "max by (cluster) (increase(aulario_alerts_total{code=~\"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS\"}[15m])) > 0"
-        for: "0s"
+          summary: "Cluster {{ $labels.cluster }} refused {{ $value }} requests because a quota is exhausted"
+          description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
+          runbook_url: docs/alerts.md#limitreached
+
+      - alert: LabsExhausted
+        expr: |
+          max by (cluster) (
+            aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}
+              - aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"} offset 15m
+              and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 15m
+            or aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}
+              and on (cluster, instance) process_start_time_seconds > time() - 960
+              unless resets(aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}[15m]) > 0
+            or round(increase(aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}[15m]))
+          ) > 0
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "A term of cluster {{ $labels.cluster }} has run out of labs or rooms"
-          description: "Labs are covered by mobile labs while classrooms last; then requests are denied. The log names the term."
-          runbook_url: "docs/alerts.md#labsexhausted"
-      - alert: "ExpirySpike"
-        expr: "cluster:aulario_holds_expired:increase5m > 20"
-        for: "0s"
+          description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
+          runbook_url: docs/alerts.md#labsexhausted
+
+      - alert: ExpirySpike
+        expr: |
+          cluster:aulario_holds_expired:increase5m > 20
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "{{ $value | humanize }} holds of cluster {{ $labels.cluster }} expired within five minutes"
-          description: "Faculties take proposals and do not answer them in time; the rooms are free again."
-          runbook_url: "docs/alerts.md#expiryspike"
-      - alert: "AuthRefusals"
-        expr: "sum by (cluster, instance, socket, reason) (increase(rsm_auth_refused_total{reason!=\"left\"}[5m])) > 2.5"
-        for: "0s"
+          summary: "{{ $value }} holds of cluster {{ $labels.cluster }} expired within five minutes"
+          description: "Faculties are not answering proposals in time. The rooms are free again."
+          runbook_url: docs/alerts.md#expiryspike
+
+      - alert: AuthRefusals
+        expr: |
+          sum by (cluster, instance, socket, reason) (
+            rsm_auth_refused_total{reason!="left"} - rsm_auth_refused_total{reason!="left"} offset 5m
+              and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 5m
+            or rsm_auth_refused_total{reason!="left"}
+              and on (cluster, instance) process_start_time_seconds > time() - 360
+              unless resets(rsm_auth_refused_total{reason!="left"}[5m]) > 0
+            or round(increase(rsm_auth_refused_total{reason!="left"}[5m]))
+          ) >= 3
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refused {{ $value | humanize }} peers on {{ $labels.socket }}: {{ $labels.reason }}"
-          description: "Somebody without a valid key, or with another's role, keeps trying."
-          runbook_url: "docs/alerts.md#authrefusals"
-      - alert: "StaleEpochWrites"
-        expr: "sum by (cluster, instance) (rate(rsm_stale_epoch_total[1m])) > 0"
-        for: "3m"
+          summary: "{{ $labels.instance }} refused {{ $value }} peers on {{ $labels.socket }}: {{ $labels.reason }}"
+          description: "A peer keeps connecting without a valid key, or with the key of another role."
+          runbook_url: docs/alerts.md#authrefusals
+
+      - alert: StaleEpochWrites
+        expr: |
+          sum by (cluster, instance) (rate(rsm_stale_epoch_total[1m])) > 0
+        for: 3m
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "{{ $labels.instance }} keeps hearing from an epoch that is over"
-          description: "A deposed primary has not learnt of it, because it cannot hear; nothing it says counts."
-          runbook_url: "docs/alerts.md#staleepochwrites"
-      - alert: "DiskFilling"
-        expr: "rsm_disk_free_bytes / rsm_disk_bytes < 0.05 or (rsm_disk_free_bytes / rsm_disk_bytes < 0.3 and predict_linear(rsm_disk_free_bytes[6h], 86400) < 0)"
-        for: "5m"
+          summary: "{{ $labels.instance }} keeps receiving messages from an old epoch"
+          description: "A former primary can send but not receive, so it does not step down. Its messages are ignored."
+          runbook_url: docs/alerts.md#staleepochwrites
+
+      - alert: DiskFilling
+        expr: |
+          (
+            rsm_disk_free_bytes / rsm_disk_bytes < 0.05
+            or rsm_disk_free_bytes / rsm_disk_bytes < 0.3 and predict_linear(rsm_disk_free_bytes[6h], 86400) < 0
+          ) unless on (cluster, instance) up == 0
+        for: 5m
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full within a day"
+          summary: "The disk of {{ $labels.instance }} is almost full, or will be within a day"
           description: "{{ $value | humanizePercentage }} is free. A server whose disk is full stops acknowledging."
-          runbook_url: "docs/alerts.md#diskfilling"
-      - alert: "NoLockService"
-        expr: "sum by (cluster) (up{job=\"aulario-lock\"}) == 0 or min by (cluster) (chat_lock_services) == 0"
-        for: "15s"
+          runbook_url: docs/alerts.md#diskfilling
+
+      - alert: NoLockService
+        expr: |
+          sum by (cluster) (up{job="aulario-lock"}) == 0
+          or min by (cluster) (chat_lock_services unless on (cluster, instance) up == 0) == 0
+        for: 15s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
           summary: "The messenger {{ $labels.cluster }} has no lock service"
-          description: "Nobody can send a message until one is registered."
-          runbook_url: "docs/alerts.md#nolockservice"
-      - alert: "StorageDown"
-        expr: "sum by (cluster) (up{job=\"aulario-store\"}) < 2"
-        for: "15s"
+          description: "No messages can be sent until a lock service registers."
+          runbook_url: docs/alerts.md#nolockservice
+
+      - alert: StorageDown
+        expr: |
+          sum by (cluster) (up{job="aulario-store"}) < 2
+        for: 15s
         labels:
-          severity: "critical"
+          severity: critical
         annotations:
           summary: "The messenger {{ $labels.cluster }} has too few stores: {{ $value }}"
-          description: "A message needs two stores, to be sent or to be read again: both fail with NO_QUORUM."
-          runbook_url: "docs/alerts.md#storagedown"
-      - alert: "StoreMissing"
-        expr: "sum by (cluster) (up{job=\"aulario-store\"}) < count by (cluster) (up{job=\"aulario-store\"})"
-        for: "1m"
+          description: "Sending and reading messages need two stores, and fail with NO_QUORUM."
+          runbook_url: docs/alerts.md#storagedown
+
+      - alert: StoreMissing
+        expr: |
+          sum by (cluster) (up{job="aulario-store"}) < count by (cluster) (up{job="aulario-store"})
+        for: 1m
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
           summary: "Stores left in the messenger {{ $labels.cluster }}: {{ $value }}"
-          description: "Messages that are sent now have fewer copies. With fewer than two stores nobody can send."
-          runbook_url: "docs/alerts.md#storemissing"
-      - alert: "ScreensMissEvents"
-        expr: "sum by (cluster) (increase(chat_missed_total[5m])) > 0"
-        for: "0s"
+          description: "New messages have fewer copies. With fewer than two stores, none can be sent."
+          runbook_url: docs/alerts.md#storemissing
+
+      - alert: ScreensMissEvents
+        expr: |
+          sum by (cluster) (
+            chat_missed_total - chat_missed_total offset 5m
+              and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 5m
+            or chat_missed_total
+              and on (cluster, instance) process_start_time_seconds > time() - 360
+              unless resets(chat_missed_total[5m]) > 0
+            or round(increase(chat_missed_total[5m]))
+          ) > 0
+        for: 0s
         labels:
-          severity: "warning"
+          severity: warning
         annotations:
-          summary: "Screens of the messenger {{ $labels.cluster }} missed {{ $value | humanize }} events within five minutes"
-          description: "More is said than they read. What they missed does not come again; each is told how much it was."
-          runbook_url: "docs/alerts.md#screensmissevents"
+          summary: "Clients of the messenger {{ $labels.cluster }} missed {{ $value }} events within five minutes"
+          description:
+            "They read too slowly. Missed events are not sent again; each client is notified of their number."
+          runbook_url: docs/alerts.md#screensmissevents

@@ -27,7 +27,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "No server of c leads: no request is answered until one does."
+              description: "Requests are not answered until a server becomes primary."
               runbook_url: "docs/alerts.md#noprimary"
               summary: "Cluster c has no primary"
   - name: "NoPrimary: no server answers at all"
@@ -52,7 +52,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "No server of c leads: no request is answered until one does."
+              description: "Requests are not answered until a server becomes primary."
               runbook_url: "docs/alerts.md#noprimary"
               summary: "Cluster c has no primary"
   - name: "NoPrimary: a failover between two scrapes is no alert"
@@ -95,9 +95,9 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "The one with the lower epoch is cut off and can commit nothing; two with the same epoch must never be."
+              description: "The one with the lower epoch is cut off and cannot commit. Equal epochs indicate a bug."
               runbook_url: "docs/alerts.md#twoprimaries"
-              summary: "2 servers of cluster c take themselves for primary"
+              summary: "2 servers of cluster c report the primary role"
   - name: "TwoPrimaries: one is right"
     interval: 5s
     input_series:
@@ -132,9 +132,9 @@ tests:
               instance: "server-a"
               severity: "critical"
             exp_annotations:
-              description: "Two logs of c differ where they must be equal. Refused so far: 1."
+              description: "Two logs of c differ. Acknowledgements rejected so far: 1."
               runbook_url: "docs/alerts.md#digestmismatch"
-              summary: "server-a heard an acknowledgement of a history that is not its own"
+              summary: "server-a received an acknowledgement for a different log"
   - name: "BackupMissing: the primary goes on alone"
     interval: 15s
     input_series:
@@ -161,7 +161,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A server is not in sync: what is confirmed now lacks its copy, and one more failure stops the service."
+              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
               runbook_url: "docs/alerts.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "BackupMissing: a backup that is counted in again within a minute"
@@ -208,7 +208,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A server is not in sync: what is confirmed now lacks its copy, and one more failure stops the service."
+              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
               runbook_url: "docs/alerts.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "NothingCommits: the backup and the witness are gone"
@@ -229,9 +229,9 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "Its primary waits for a copy that does not come, and cannot go on alone before the witness says so."
+              description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
               runbook_url: "docs/alerts.md#nothingcommits"
-              summary: "Cluster c has confirmed nothing for 35s"
+              summary: "Cluster c has committed nothing for 35s"
   - name: "NothingCommits: a deposed primary that cannot hear of it stops nobody"
     interval: 5s
     input_series:
@@ -266,7 +266,7 @@ tests:
               instance: "server-b"
               severity: "warning"
             exp_annotations:
-              description: "A backup of c does not keep up: it slows every commit down, or is dropped."
+              description: "A backup of c is not keeping up. It slows every commit until it is dropped."
               runbook_url: "docs/alerts.md#laghigh"
               summary: "server-b is 1m 3s behind its primary"
   - name: "LagHigh: a moment's lag"
@@ -299,9 +299,9 @@ tests:
               job: "aulario-witness"
               severity: "warning"
             exp_annotations:
-              description: "While every server in sync lives, service goes on; but no role can change: if one of them dies now, it stops."
+              description: "Service continues, but failover is impossible: it stops if an in-sync server fails now."
               runbook_url: "docs/alerts.md#witnessmissing"
-              summary: "The witness of cluster c does not answer"
+              summary: "The witness of cluster c does not respond"
   - name: "WitnessMissing: a restart of it"
     interval: 5s
     input_series:
@@ -332,10 +332,10 @@ tests:
               job: "aulario-server"
               severity: "warning"
             exp_annotations:
-              description: "It can neither lead nor follow. If no server of c has one, nothing is confirmed."
+              description: "It can be neither primary nor backup. If no server of c reaches it, nothing commits."
               runbook_url: "docs/alerts.md#enginemissing"
-              summary: "server-a has no answer from the engine that holds the log"
-  - name: "FailoverSlow: four seconds"
+              summary: "server-a cannot reach the engine that holds the log"
+  - name: "FailoverSlow: four seconds, on an older server"
     interval: 15s
     input_series:
       - series: 'rsm_failover_seconds_sum{cluster="c", instance="server-b", job="aulario-server", phase="detect"}'
@@ -361,7 +361,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "From the last sign of the old primary until the new one served, without the clients' own retries."
+              description: "Measured from the old primary's last beacon until the new primary served requests."
               runbook_url: "docs/alerts.md#failoverslow"
               summary: "A failover of cluster c took 4s"
   - name: "FailoverSlow: half a second, and a client that came late"
@@ -383,7 +383,7 @@ tests:
       - alertname: FailoverSlow
         eval_time: 3m
         exp_alerts: []
-  - name: "FailoverFlapping: three within a quarter of an hour"
+  - name: "FailoverFlapping: three within a quarter of an hour, on older servers"
     interval: 1m
     input_series:
       - series: 'rsm_failovers_total{cluster="c", instance="server-a", job="aulario-server", kind="failover"}'
@@ -401,9 +401,9 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "Each change costs its clients about a second; something fails again and again."
+              description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
               runbook_url: "docs/alerts.md#failoverflapping"
-              summary: "Cluster c has changed its primary 3 times in 15 minutes"
+              summary: "Cluster c had 3 failovers in 15 minutes"
   - name: "FailoverFlapping: one is no flapping"
     interval: 1m
     input_series:
@@ -467,7 +467,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "At this rate the month's budget of one in a hundred is spent within two days."
+              description: "At this rate, the monthly error budget of 1% is spent in about two days."
               runbook_url: "docs/alerts.md#latencyslo"
               summary: "20% of the requests of c are slower than half a second"
   - name: "LatencySLO: a bad minute in a good hour"
@@ -496,7 +496,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "More is asked than fits the bounds; faculties ask again, programs wait longer or are told UNAVAILABLE."
+              description: "The servers' queues are full. Faculties retry; programs wait longer or receive UNAVAILABLE."
               runbook_url: "docs/alerts.md#overloaded"
               summary: "Cluster c refuses 20 requests a second"
   - name: "Overloaded: a server that does not lead says so, and a faculty that is full"
@@ -527,9 +527,9 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "A program or faculty has used up its part of what the servers, or the faculty's process, remember. It stays so until somebody acts."
+              description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
               runbook_url: "docs/alerts.md#limitreached"
-              summary: "Cluster c refused 300 requests that somebody's share has no room for"
+              summary: "Cluster c refused 300 requests because a quota is exhausted"
   - name: "LimitReached: a faculty registers no further programs, and the servers hear of none"
     interval: 15s
     input_series:
@@ -548,9 +548,9 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "A program or faculty has used up its part of what the servers, or the faculty's process, remember. It stays so until somebody acts."
+              description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
               runbook_url: "docs/alerts.md#limitreached"
-              summary: "Cluster c refused 300 requests that somebody's share has no room for"
+              summary: "Cluster c refused 300 requests because a quota is exhausted"
   - name: "LimitReached: what passes by itself is no matter of limits"
     interval: 15s
     input_series:
@@ -580,7 +580,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Labs are covered by mobile labs while classrooms last; then requests are denied. The log names the term."
+              description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
               runbook_url: "docs/alerts.md#labsexhausted"
               summary: "A term of cluster c has run out of labs or rooms"
       - alertname: LabsExhausted
@@ -615,7 +615,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Faculties take proposals and do not answer them in time; the rooms are free again."
+              description: "Faculties are not answering proposals in time. The rooms are free again."
               runbook_url: "docs/alerts.md#expiryspike"
               summary: "40 holds of cluster c expired within five minutes"
   - name: "ExpirySpike: both servers count the same dozen"
@@ -629,7 +629,7 @@ tests:
       - alertname: ExpirySpike
         eval_time: 4m
         exp_alerts: []
-  - name: "AuthRefusals: a stranger keeps trying"
+  - name: "AuthRefusals: an unknown client keeps trying"
     interval: 15s
     input_series:
       - series: 'rsm_auth_refused_total{cluster="c", instance="server-a", job="aulario-server", reason="unknown_key", socket="requests"}'
@@ -650,7 +650,7 @@ tests:
               severity: "warning"
               socket: "requests"
             exp_annotations:
-              description: "Somebody without a valid key, or with another's role, keeps trying."
+              description: "A peer keeps connecting without a valid key, or with the key of another role."
               runbook_url: "docs/alerts.md#authrefusals"
               summary: "server-a refused 8 peers on requests: unknown_key"
   - name: "AuthRefusals: a probe of the port that says nothing"
@@ -688,9 +688,9 @@ tests:
               instance: "server-b"
               severity: "warning"
             exp_annotations:
-              description: "A deposed primary has not learnt of it, because it cannot hear; nothing it says counts."
+              description: "A former primary can send but not receive, so it does not step down. Its messages are ignored."
               runbook_url: "docs/alerts.md#staleepochwrites"
-              summary: "server-b keeps hearing from an epoch that is over"
+              summary: "server-b keeps receiving messages from an old epoch"
   - name: "StaleEpochWrites: what was under way when the role changed"
     interval: 15s
     input_series:
@@ -722,7 +722,7 @@ tests:
             exp_annotations:
               description: "4% is free. A server whose disk is full stops acknowledging."
               runbook_url: "docs/alerts.md#diskfilling"
-              summary: "The disk of server-a is full within a day"
+              summary: "The disk of server-a is almost full, or will be within a day"
   - name: "DiskFilling: a fifth is free, and gone tonight"
     interval: 1m
     input_series:
@@ -742,7 +742,7 @@ tests:
             exp_annotations:
               description: "19.6% is free. A server whose disk is full stops acknowledging."
               runbook_url: "docs/alerts.md#diskfilling"
-              summary: "The disk of server-a is full within a day"
+              summary: "The disk of server-a is almost full, or will be within a day"
   - name: "DiskFilling: a fifth is free, and stays"
     interval: 1m
     input_series:
@@ -774,7 +774,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "Nobody can send a message until one is registered."
+              description: "No messages can be sent until a lock service registers."
               runbook_url: "docs/alerts.md#nolockservice"
               summary: "The messenger c has no lock service"
   - name: "NoLockService: one answers, and reaches nobody"
@@ -794,7 +794,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "Nobody can send a message until one is registered."
+              description: "No messages can be sent until a lock service registers."
               runbook_url: "docs/alerts.md#nolockservice"
               summary: "The messenger c has no lock service"
   - name: "NoLockService: the other one takes its place"
@@ -837,7 +837,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Messages that are sent now have fewer copies. With fewer than two stores nobody can send."
+              description: "New messages have fewer copies. With fewer than two stores, none can be sent."
               runbook_url: "docs/alerts.md#storemissing"
               summary: "Stores left in the messenger c: 4"
       - alertname: StorageDown
@@ -850,10 +850,10 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A message needs two stores, to be sent or to be read again: both fail with NO_QUORUM."
+              description: "Sending and reading messages need two stores, and fail with NO_QUORUM."
               runbook_url: "docs/alerts.md#storagedown"
               summary: "The messenger c has too few stores: 1"
-  - name: "StorageDown and StoreMissing: a store is started anew"
+  - name: "StorageDown and StoreMissing: a store restarts"
     interval: 5s
     input_series:
       - series: 'up{cluster="c", instance="store-1", job="aulario-store"}'
@@ -892,6 +892,263 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "More is said than they read. What they missed does not come again; each is told how much it was."
+              description: "They read too slowly. Missed events are not sent again; each client is notified of their number."
               runbook_url: "docs/alerts.md#screensmissevents"
-              summary: "Screens of the messenger c missed 12 events within five minutes"
+              summary: "Clients of the messenger c missed 12 events within five minutes"
+  - name: "Prometheus restarts and the servers do not: their last samples have no staleness marker"
+    interval: 5s
+    input_series:
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x1"
+      - series: 'rsm_in_sync{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "2+0x1"
+      - series: 'rsm_epoch{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "7+0x1"
+      - series: 'rsm_commit_waiting_seconds{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "0 3"
+      - series: 'rsm_replication_lag_seconds{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "0 3"
+      - series: 'rsm_engine_up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1 0"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1 1 _ _ 0+0x30"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1 1 _ _ 0+0x30"
+    alert_rule_test:
+      - alertname: NoPrimary
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Requests are not answered until a server becomes primary."
+              runbook_url: "docs/alerts.md#noprimary"
+              summary: "Cluster c has no primary"
+      - alertname: BackupMissing
+        eval_time: 90s
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+              runbook_url: "docs/alerts.md#backupmissing"
+              summary: "Copies left in cluster c: 0"
+      - alertname: NothingCommits
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: LagHigh
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: EngineMissing
+        eval_time: 90s
+        exp_alerts: []
+  - name: "StateMismatch: fires from the first sample until the states agree, also while one server restarts"
+    interval: 1m
+    input_series:
+      - series: 'rsm_state_diverged{cluster="c", instance="server-a", job="aulario-server", node="a"}'
+        values: "1+0x30 0+0x5"
+      - series: 'rsm_state_mismatch_total{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x36"
+      - series: 'rsm_state_diverged{cluster="c", instance="server-b", job="aulario-server", node="b"}'
+        values: "1+0x10 stale 0+0x24"
+    alert_rule_test:
+      - alertname: StateMismatch
+        eval_time: 10s
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
+              runbook_url: "docs/alerts.md#statemismatch"
+              summary: "The servers of cluster c computed different states from the same log"
+      - alertname: StateMismatch
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
+              runbook_url: "docs/alerts.md#statemismatch"
+              summary: "The servers of cluster c computed different states from the same log"
+      - alertname: StateMismatch
+        eval_time: 32m
+        exp_alerts: []
+  - name: "StateMismatch: an older server has no digest metrics"
+    interval: 1m
+    input_series:
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x5"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1+0x5"
+      - series: 'rsm_state_diverged{cluster="c", instance="server-b", job="aulario-server", node="b"}'
+        values: "0+0x5"
+    alert_rule_test:
+      - alertname: StateMismatch
+        eval_time: 5m
+        exp_alerts: []
+  - name: "FailoverSlow: a fast failover does not hide a slow one, nor does a restart of the server that took over"
+    interval: 1m
+    input_series:
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-b", job="aulario-server", epoch="2", primary="b"}'
+        values: "50 stale"
+      - series: 'rsm_recent_failover_seconds{cluster="c", instance="server-b", job="aulario-server", epoch="2", primary="b", phase="detect"}'
+        values: "3.5 stale"
+      - series: 'rsm_recent_failover_seconds{cluster="c", instance="server-b", job="aulario-server", epoch="2", primary="b", phase="promote"}'
+        values: "0.5 stale"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="4", primary="a"}'
+        values: "_ _ 100+0x15"
+      - series: 'rsm_recent_failover_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="4", primary="a", phase="detect"}'
+        values: "_ _ 0.5+0x15"
+    alert_rule_test:
+      - alertname: FailoverSlow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "Measured from the old primary's last beacon until the new primary served requests."
+              runbook_url: "docs/alerts.md#failoverslow"
+              summary: "A failover of cluster c took 4s"
+      - alertname: FailoverSlow
+        eval_time: 12m
+        exp_alerts: []
+  - name: "FailoverFlapping: three before the first scrape, one of them reported by both servers"
+    interval: 1m
+    input_series:
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="2", primary="b"}'
+        values: "_ 10+0x20"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="4", primary="a"}'
+        values: "_ 20+0x20"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="6", primary="b"}'
+        values: "_ 30+0x20"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-b", job="aulario-server", epoch="6", primary="b"}'
+        values: "_ 30+0x20"
+    alert_rule_test:
+      - alertname: FailoverFlapping
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
+              runbook_url: "docs/alerts.md#failoverflapping"
+              summary: "Cluster c had 3 failovers in 15 minutes"
+      - alertname: FailoverFlapping
+        eval_time: 16m
+        exp_alerts: []
+  - name: "FailoverFlapping: two failovers and three planned switchovers"
+    interval: 1m
+    input_series:
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="2", primary="b"}'
+        values: "_ 10+0x9"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-b", job="aulario-server", epoch="2", primary="b"}'
+        values: "_ 10+0x9"
+      - series: 'rsm_recent_failover_timestamp_seconds{cluster="c", instance="server-a", job="aulario-server", epoch="4", primary="a"}'
+        values: "_ 20+0x9"
+      - series: 'rsm_failovers_total{cluster="c", instance="server-a", job="aulario-server", kind="switchover"}'
+        values: "0 1 2 3+0x7"
+    alert_rule_test:
+      - alertname: FailoverFlapping
+        eval_time: 5m
+        exp_alerts: []
+  - name: "FailoverFlapping: planned switchovers of older servers"
+    interval: 1m
+    input_series:
+      - series: 'rsm_failovers_total{cluster="c", instance="server-a", job="aulario-server", kind="switchover"}'
+        values: "0 1 2 3+0x7"
+    alert_rule_test:
+      - alertname: FailoverFlapping
+        eval_time: 5m
+        exp_alerts: []
+  - name: "Counters whose first sample is not 0"
+    interval: 15s
+    input_series:
+      - series: 'process_start_time_seconds{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "_ 10+0x80"
+      - series: 'aulario_refusals_total{cluster="c", instance="server-a", job="aulario-server", code="LIMIT_REACHED"}'
+        values: "_ 1+0x80"
+      - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="LABS_EXHAUSTED"}'
+        values: "_ 1+0x80"
+      - series: 'aulario_holds_expired_total{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "_ 21+0x80"
+      - series: 'chat_missed_total{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "_ 7+0x80"
+      - series: 'rsm_auth_refused_total{cluster="c", instance="server-a", job="aulario-server", reason="unknown_key", socket="requests"}'
+        values: "_ 3+0x80"
+    alert_rule_test:
+      - alertname: LimitReached
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
+              runbook_url: "docs/alerts.md#limitreached"
+              summary: "Cluster c refused 1 requests because a quota is exhausted"
+      - alertname: LabsExhausted
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
+              runbook_url: "docs/alerts.md#labsexhausted"
+              summary: "A term of cluster c has run out of labs or rooms"
+      - alertname: ExpirySpike
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "Faculties are not answering proposals in time. The rooms are free again."
+              runbook_url: "docs/alerts.md#expiryspike"
+              summary: "21 holds of cluster c expired within five minutes"
+      - alertname: ScreensMissEvents
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "They read too slowly. Missed events are not sent again; each client is notified of their number."
+              runbook_url: "docs/alerts.md#screensmissevents"
+              summary: "Clients of the messenger c missed 7 events within five minutes"
+      - alertname: AuthRefusals
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              instance: "server-a"
+              reason: "unknown_key"
+              severity: "warning"
+              socket: "requests"
+            exp_annotations:
+              description: "A peer keeps connecting without a valid key, or with the key of another role."
+              runbook_url: "docs/alerts.md#authrefusals"
+              summary: "server-a refused 3 peers on requests: unknown_key"
+      - alertname: LimitReached
+        eval_time: 7m
+        exp_alerts: []
+      - alertname: LabsExhausted
+        eval_time: 17m
+        exp_alerts: []
+  - name: "ExpirySpike: exactly twenty are not extrapolated to more"
+    interval: 30s
+    input_series:
+      - series: 'process_start_time_seconds{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "0+0x20"
+      - series: 'aulario_holds_expired_total{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "0+0x12 20+0x7"
+    alert_rule_test:
+      - alertname: ExpirySpike
+        eval_time: 7m10s
+        exp_alerts: []

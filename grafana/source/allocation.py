@@ -1,4 +1,4 @@
-"""The dashboard *Allocation*: what programs and faculties get, how fast, and what rooms are left."""
+"""The *Allocation* dashboard: latency, results and remaining rooms."""
 
 from __future__ import annotations
 
@@ -6,77 +6,61 @@ from typing import Final
 
 from grafana.source.panels import (
     BAD,
-    CLUSTER,
     COUNT,
     FAIR,
     GOOD,
-    NEUTRAL,
     PER_SECOND,
     SECONDS,
     SHARE,
-    WINDOW,
     Board,
     Kind,
     Limit,
     Panel,
     Query,
     Row,
-    quantiles,
-)  # fmt: skip
+    stat,
+)
+from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
 
-_FACULTIES: Final = f'{CLUSTER}, job="aulario-faculty"'
-_SERVERS: Final = f'{CLUSTER}, job="aulario-server"'
-_TERM: Final = f'{CLUSTER}, term=~"$term"'
-_LATENCY_LIMITS: Final = (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD))
+
+def _rooms(matchers: str, by: str = "cluster") -> str:
+    """Count rooms of the selected terms. Without a primary the recorded series can only be left from earlier."""
+    rooms = f'cluster:aulario_rooms:primary{{{CLUSTER}, term=~"$term", {matchers}}}'
+    return f"sum by ({by}) ({rooms}) and on (cluster) cluster:rsm_primaries:sum > 0"
+
+
+def _results_in_range(matchers: str) -> str:
+    return f"sum by (cluster) ({events('aulario_results_total', matchers, '$__range', '$__range_s')})"
+
 
 _NOW: Final = Row(
     "Now",
     (
-        Panel(
-            "Results", "Given to programs, a second.", PER_SECOND,
-            (Query(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), Kind.STAT, 4,
+        stat(
+            "Results", "Results returned to programs per second, over the last minute.", PER_SECOND,
+            while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", FACULTIES),
         ),
-        Panel(
-            "Granted", "Share of the results in the chosen time that were ACCEPTED.", SHARE,
-            (
-                Query(
-                    f'sum by (cluster) (increase(aulario_results_total{{{_FACULTIES}, status="ACCEPTED"}}[$__range]))'
-                    f" / sum by (cluster) (increase(aulario_results_total{{{_FACULTIES}}}[$__range]))",
-                    "{{cluster}}",
-                ),
-            ),
-            (Limit(None, FAIR), Limit(0.8, GOOD)), Kind.STAT, 4,
+        stat(
+            "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
+            _results_in_range(f'{FACULTIES}, status="ACCEPTED"') + f" / {_results_in_range(FACULTIES)}",
+            Limit(None, FAIR), Limit(0.8, GOOD), no_data="No requests",
         ),
-        Panel(
-            "Slow requests", "Share slower than half a second within five minutes; the objective is one in a hundred.",
-            SHARE, (Query(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD)), Kind.STAT, 4,
+        stat(
+            "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
+            while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", FACULTIES),
+            Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data="No requests",
         ),
-        Panel(
-            "Under way", "Transactions that faculties have begun and not ended.", COUNT,
-            (Query(f"sum by (cluster) (aulario_inflight{{{_FACULTIES}}})", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(5_000, FAIR)), Kind.STAT, 4,
+        stat(
+            "In progress", "Transactions that faculties have started and not finished.", COUNT,
+            f"sum by (cluster) ({current('aulario_inflight', FACULTIES)})", Limit(None, GOOD), Limit(5_000, FAIR),
         ),
-        Panel(
-            "Free labs", "Of the chosen terms.", COUNT,
-            (
-                Query(
-                    f'sum by (cluster) (cluster:aulario_rooms:primary{{{_TERM}, kind="lab", state="free"}})',
-                    "{{cluster}}",
-                ),
-            ),
-            (Limit(None, BAD), Limit(1, FAIR), Limit(10, GOOD)), Kind.STAT, 4,
+        stat(
+            "Free labs", "Free labs in the selected terms.", COUNT,
+            _rooms('kind="lab", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(10, GOOD),
         ),
-        Panel(
-            "Free classrooms", "Of the chosen terms.", COUNT,
-            (
-                Query(
-                    f'sum by (cluster) (cluster:aulario_rooms:primary{{{_TERM}, kind="classroom", state="free"}})',
-                    "{{cluster}}",
-                ),
-            ),
-            (Limit(None, BAD), Limit(1, FAIR), Limit(50, GOOD)), Kind.STAT, 4,
+        stat(
+            "Free classrooms", "Free classrooms in the selected terms.", COUNT,
+            _rooms('kind="classroom", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(50, GOOD),
         ),
     ),
 )  # fmt: skip
@@ -84,113 +68,86 @@ _NOW: Final = Row(
 
 def _leg(leg: str, title: str, description: str, matchers: str) -> Panel:
     queries = quantiles("aulario_request_seconds", f'{matchers}, leg="{leg}"', "cluster, pattern", "{{pattern}}")
-    return Panel(title, description, SECONDS, queries, _LATENCY_LIMITS, width=8)
+    limits = (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD))
+    return Panel(title, description, SECONDS, queries, limits, Kind.POINTS, 8)
 
 
 _LATENCY: Final = Row(
     "Latency",
     (
-        _leg("program", "Whole request", "From a program's request to its result, at the faculty.", _FACULTIES),
-        _leg("sol_prop", "Request to proposal", "SOL to PROP, as faculties see it.", _FACULTIES),
-        _leg("ack_res", "Answer to result", "ACK to RES, as faculties see it.", _FACULTIES),
-        _leg("sol_res", "Request to result", "SOL to RES, as faculties see it.", _FACULTIES),
-        _leg("sol_prop", "Request to proposal, at the server", "SOL received to PROP released.", _SERVERS),
-        _leg("ack_res", "Answer to result, at the server", "ACK received to RES released.", _SERVERS),
+        _leg("program", "Whole request", "From a program's request to its result, at the faculty.", FACULTIES),
+        _leg("sol_prop", "Request to proposal", "From SOL to PROP, at the faculty.", FACULTIES),
+        _leg("ack_res", "Answer to result", "From ACK to RES, at the faculty.", FACULTIES),
+        _leg("sol_res", "Request to result", "From SOL to RES, at the faculty.", FACULTIES),
+        _leg("sol_prop", "Request to proposal, at the server", "From receiving SOL to sending PROP.", SERVERS),
+        _leg("ack_res", "Answer to result, at the server", "From receiving ACK to sending RES.", SERVERS),
     ),
 )
+
+
+def _throughput(title: str, label: str, legend: str) -> Panel:
+    query = Query(f"sum by (cluster, {label}) (rate(aulario_results_total{{{FACULTIES}}}{WINDOW}))", legend)
+    return Panel(title, "Results returned to programs per second.", PER_SECOND, (query,), kind=Kind.STACK, width=8)
+
 
 _RESULTS: Final = Row(
     "Results",
     (
         Panel(
-            "Results by status", "What programs were told, a second.", PER_SECOND,
-            (
-                Query(
-                    f"sum by (cluster, status) (rate(aulario_results_total{{{_FACULTIES}}}{WINDOW}))", "{{status}}",
-                ),
-            ),
-            (Limit(None, NEUTRAL),), Kind.STACK, 8,
+            "Results by status", "Results returned to programs, per step.", COUNT,
+            (Query(f"sum by (cluster, status) ({events('aulario_results_total', FACULTIES)})", "{{status}}"),),
+            kind=Kind.BARS, width=8,
         ),
+        _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
+        _throughput("Throughput by faculty", "faculty", "faculty {{faculty}}"),
         Panel(
-            "Throughput by pattern", "Results a second.", PER_SECOND,
-            (
-                Query(
-                    f"sum by (cluster, pattern) (rate(aulario_results_total{{{_FACULTIES}}}{WINDOW}))", "{{pattern}}",
-                ),
-            ),
-            (Limit(None, NEUTRAL),), Kind.STACK, 8,
-        ),
-        Panel(
-            "Throughput by faculty", "Results a second.", PER_SECOND,
-            (
-                Query(
-                    f"sum by (cluster, faculty) (rate(aulario_results_total{{{_FACULTIES}}}{WINDOW}))",
-                    "faculty {{faculty}}",
-                ),
-            ),
-            (Limit(None, NEUTRAL),), Kind.STACK, 8,
-        ),
-        Panel(
-            "Refused requests", "Nothing was done: no room at the server or faculty, or it does not lead.", PER_SECOND,
+            "Refused requests", "Refused without effect: a queue or quota is full, or the server is not the primary.",
+            PER_SECOND,
             (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
             (Limit(None, GOOD), Limit(10, BAD)), width=8,
         ),
         Panel(
-            "Repeated requests", "Answered again with what stands (A10).", PER_SECOND,
-            (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), width=8,
+            "Repeated requests", "Retries that were answered with the original result.", PER_SECOND,
+            (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),), width=8,
         ),
         Panel(
-            "In flight", "At the faculties, and waiting for their commit at the servers.", COUNT,
-            (Query(f"sum by (cluster, job) (aulario_inflight{{{CLUSTER}}})", "{{job}}"),),
+            "In flight", "Unanswered requests at faculties and servers; each process's peak in a step.", COUNT,
+            (Query(f"sum by (cluster, job) ({peak('aulario_inflight')})", "{{job}}"),),
             (Limit(None, GOOD), Limit(5_000, FAIR)), width=8,
         ),
     ),
 )  # fmt: skip
 
 
-def _rooms(kind: str, title: str) -> Panel:
-    return Panel(
-        title, "By state, as the primary knows it; they add up to all rooms of that kind.", COUNT,
-        (
-            Query(
-                f'sum by (cluster, state) (cluster:aulario_rooms:primary{{{_TERM}, kind="{kind}", state!="mobile"}})',
-                "{{state}}",
-            ),
-        ),
-        (Limit(None, NEUTRAL),), Kind.STACK,
-    )  # fmt: skip
+def _rooms_by_state(kind: str, title: str) -> Panel:
+    query = Query(_rooms(f'kind="{kind}", state!="mobile"', "cluster, state"), "{{state}}")
+    description = "Rooms by state, according to the primary. The states add up to all rooms of this kind."
+    return Panel(title, description, COUNT, (query,), kind=Kind.STACK)
 
 
 _ROOMS: Final = Row(
     "Rooms",
     (
-        _rooms("classroom", "Classrooms"),
-        _rooms("lab", "Labs"),
+        _rooms_by_state("classroom", "Classrooms"),
+        _rooms_by_state("lab", "Labs"),
         Panel(
-            "Mobile labs", "Classrooms lent as labs; counted among the classrooms, too.", COUNT,
-            (
-                Query(
-                    f"sum by (cluster, term)"
-                    f' (cluster:aulario_rooms:primary{{{_TERM}, kind="classroom", state="mobile"}})',
-                    "{{term}}",
-                ),
-            ),
+            "Mobile labs", "Classrooms lent as labs. They are also counted as classrooms.", COUNT,
+            (Query(_rooms('kind="classroom", state="mobile"', "cluster, term"), "{{term}}"),),
             (Limit(None, GOOD), Limit(1, FAIR)), width=6,
         ),
         Panel(
-            "Holds that expired", "Proposals that no faculty answered in time, within five minutes.", COUNT,
-            (Query(f"cluster:aulario_holds_expired:increase5m{{{CLUSTER}}}", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(20, BAD)), width=6,
+            "Expired holds", "Proposals that no faculty answered in time, per step.", COUNT,
+            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "{{cluster}}"),),
+            kind=Kind.BARS, width=6,
         ),
         Panel(
-            "Alerts of the allocation", "Events in the log, in the time between two points.", COUNT,
-            (Query(f"max by (cluster, code) (increase(aulario_alerts_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
-            (Limit(None, GOOD), Limit(1, FAIR)), Kind.STACK, 6,
+            "Allocation alerts", "Alerts written to the log, per step.", COUNT,
+            (Query(f"max by (cluster, code) ({events('aulario_alerts_total')})", "{{code}}"),),
+            (Limit(None, GOOD), Limit(1, FAIR)), Kind.BARS, 6,
         ),
         Panel(
-            "Bounds used", "The fullest of what servers and faculties remember; what is full is refused.", SHARE,
-            (Query(f"max by (cluster, bound) (aulario_bound_used_ratio{{{CLUSTER}}})", "{{bound}}"),),
+            "Limits used", "Highest use of each limit of servers and faculties. At 100% requests are refused.", SHARE,
+            (Query(f"max by (cluster, bound) ({peak('aulario_bound_used_ratio')})", "{{bound}}"),),
             (Limit(None, GOOD), Limit(0.8, FAIR), Limit(1, BAD)), width=6,
         ),
     ),

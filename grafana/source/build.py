@@ -1,33 +1,44 @@
-"""From boards as plain values to Grafana's JSON, with its own builders."""
+"""Convert dashboard descriptions to Grafana's JSON with the Grafana Foundation SDK."""
 
 from __future__ import annotations
 
 import json
 from typing import Any, Final
 
-from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, timeseries
+from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, table, timeseries
 from grafana_foundation_sdk.cog.builder import Builder
 from grafana_foundation_sdk.cog.encoder import JSONEncoder
-from grafana_foundation_sdk.models import common as shown
+from grafana_foundation_sdk.models import common as display
 from grafana_foundation_sdk.models import dashboard as model
+from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from grafana.source.panels import CLUSTER, Board, Kind, Limit, Panel, Query
+from grafana.source.panels import MISSING, Board, Kind, Panel
+from grafana.source.promql import CLUSTER
 
-SOURCE: Final = shown.DataSourceRef(type_val="prometheus", uid="${datasource}")
+SOURCE: Final = display.DataSourceRef(type_val="prometheus", uid="${datasource}")
 HEIGHT: Final = 8
 STAT_HEIGHT: Final = 4
+REF_IDS: Final = "ABCDEFGH"
 
 ROLE_CHANGES: Final = (
     f"sum by (cluster, instance, role) ((rsm_role{{{CLUSTER}}} == 1) * ignoring (role) group_left ()"
     f" rsm_role_changed_timestamp_seconds{{{CLUSTER}}}) * 1000"
 )
-"""Unix time in ms at which each server took the role it has: an annotation takes the value for its time."""
+"""Unix time in milliseconds at which each server took its role. The annotation uses the value as its time."""
 
-FIRING: Final = f'sum by (cluster, alertname) (ALERTS{{{CLUSTER}, alertstate="firing"}})'
+FIRING: Final = f'max by (cluster, alertname) (max_over_time(ALERTS{{{CLUSTER}, alertstate="firing"}}[$__interval]))'
 
 
 def to_json(board: Board) -> str:
-    """The dashboard as Grafana provisions it; equal boards give equal text."""
+    """Return the dashboard's provisioning file. The output is deterministic."""
+    role_changes = (
+        _annotation("Role changes", ROLE_CHANGES, "blue")
+        .use_value_for_time(True)
+        .title_format("{{instance}} is {{role}}")
+        .tag_keys("cluster,instance,role")
+    )
+    alerts = _annotation("Alerts", FIRING, "red").title_format("{{alertname}}").tag_keys("cluster")
+    links = dashboard.DashboardLink("Aulario").type(model.DashboardLinkType.DASHBOARDS).tags(["aulario"])
     built = (
         dashboard.Dashboard(f"Aulario: {board.title}")
         .uid(board.uid)
@@ -38,29 +49,28 @@ def to_json(board: Board) -> str:
         .time("now-30m", "now")
         .tooltip(model.DashboardCursorSync.CROSSHAIR)
         .variables(_variables(board))
-        .annotations([_role_changes(), _firing()])
-        .link(_other_board())
+        .annotations([role_changes, alerts])
+        .link(links.keep_time(True).include_vars(True))
     )
     for row in board.rows:
         built = built.with_row(dashboard.Row(row.title))
         for panel in row.panels:
-            built = built.with_panel(_DRAWN[panel.kind](panel))
-    return json.dumps(built.build(), cls=JSONEncoder, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
-
-
-def _other_board() -> Builder[model.DashboardLink]:
-    link = dashboard.DashboardLink("Aulario").type(model.DashboardLinkType.DASHBOARDS).tags(["aulario"])
-    return link.keep_time(True).include_vars(True)
+            built = built.with_panel(_BUILDERS.get(panel.kind, _time_series)(panel))
+    document = json.loads(json.dumps(built.build(), cls=JSONEncoder))
+    for control in (*document["links"], *document["annotations"]["list"]):
+        del control["placement"]  # The SDK's default would hide it in a drop-down menu.
+    return json.dumps(document, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
 
 
 def _variables(board: Board) -> list[Builder[model.VariableModel]]:
-    chosen = {"cluster": "rsm_role", **board.variables}
+    metrics = {"cluster": "rsm_role", **board.variables}
     source = dashboard.DatasourceVariable("datasource").label("Prometheus").type("prometheus")
-    return [source, *(_labels(name, metric) for name, metric in chosen.items())]
+    # Preselect the provisioned data source: Grafana's default one may be another Prometheus.
+    source = source.current(model.VariableOption(selected=True, text="Aulario", value="aulario"))
+    return [source, *(_label_variable(name, metric) for name, metric in metrics.items())]
 
 
-def _labels(name: str, metric: str) -> Builder[model.VariableModel]:
-    """A choice among the values of a label."""
+def _label_variable(name: str, metric: str) -> Builder[model.VariableModel]:
     scope = "" if name == "cluster" else f"{{{CLUSTER}}}"
     return (
         dashboard.QueryVariable(name)
@@ -75,106 +85,117 @@ def _labels(name: str, metric: str) -> Builder[model.VariableModel]:
     )
 
 
-def _role_changes() -> Builder[model.AnnotationQuery]:
-    return (
-        _annotation("Role changes", ROLE_CHANGES, "blue")
-        .use_value_for_time(True)
-        .title_format("{{instance}} is {{role}}")
-        .tag_keys("cluster,instance,role")
-    )
-
-
-def _firing() -> Builder[model.AnnotationQuery]:
-    return _annotation("Alerts", FIRING, "red").title_format("{{alertname}}").tag_keys("cluster")
-
-
 def _annotation(name: str, expr: str, color: str) -> dashboard.AnnotationQuery:
     return dashboard.AnnotationQuery().name(name).datasource(SOURCE).enable(True).icon_color(color).expr(expr)
 
 
-def _lines(panel: Panel) -> Builder[model.Panel]:
-    """Curves against time; each threshold is a line of its own."""
+def _time_series(panel: Panel) -> Builder[model.Panel]:
+    """Build a graph of lines, points, stacked areas or stacked bars, with its thresholds as dashed lines."""
+    is_stacked = panel.kind in (Kind.STACK, Kind.BARS)
     legend = (
         common.VizLegendOptions()
         .show_legend(True)
-        .display_mode(shown.LegendDisplayMode.TABLE)
-        .placement(shown.LegendPlacement.BOTTOM)
-        .calcs(["lastNotNull", "max"])
+        .display_mode(display.LegendDisplayMode.TABLE)
+        .placement(display.LegendPlacement.BOTTOM)
+        .calcs(["sum" if panel.kind is Kind.BARS else "last", "max"])
     )
-    drawn: Any = _described(timeseries.Panel(), panel, HEIGHT)
-    drawn = (
-        drawn.legend(legend)
-        .tooltip(common.VizTooltipOptions().mode(shown.TooltipDisplayMode.MULTI))
-        .line_width(2 if panel.kind is Kind.LINES else 1)
-        .fill_opacity(0 if panel.kind is Kind.LINES else 40)
-        .show_points(shown.VisibilityMode.AUTO)
+    builder = (
+        _configure(timeseries.Panel(), panel, HEIGHT)
+        .legend(legend)
+        .tooltip(common.VizTooltipOptions().mode(display.TooltipDisplayMode.MULTI))
+        .line_width(1 if is_stacked else 2)
+        .fill_opacity(40 if is_stacked else 0)
+        .show_points(display.VisibilityMode.ALWAYS if panel.kind is Kind.POINTS else display.VisibilityMode.AUTO)
         .axis_soft_min(0)
     )
-    if panel.kind is Kind.STACK:
-        drawn = drawn.stacking(common.StackingConfig().mode(shown.StackingMode.NORMAL).group("A"))
+    if panel.kind is Kind.POINTS:
+        builder = builder.point_size(3)
+    if panel.kind is Kind.BARS:
+        builder = builder.draw_style(display.GraphDrawStyle.BARS)
+    if is_stacked:
+        builder = builder.stacking(common.StackingConfig().mode(display.StackingMode.NORMAL).group("A"))
     if len(panel.limits) > 1:
-        drawn = drawn.thresholds_style(
-            common.GraphThresholdsStyleConfig().mode(shown.GraphThresholdsStyleMode.DASHED)
-        )
-    built: Builder[model.Panel] = drawn
+        dashed = common.GraphThresholdsStyleConfig().mode(display.GraphThresholdsStyleMode.DASHED)
+        builder = builder.thresholds_style(dashed)
+    built: Builder[model.Panel] = builder
     return built
 
 
 def _stat(panel: Panel) -> Builder[model.Panel]:
-    """One value, coloured by its thresholds."""
-    drawn: Any = _described(stat.Panel(), panel, STAT_HEIGHT)
+    """Build a stat panel. Without the mapping, Grafana would show missing data in the base threshold's color."""
+    missing = model.DashboardSpecialValueMapOptions(
+        model.SpecialValueMatch.NULL_AND_NAN, model.ValueMappingResult(text=panel.no_data, color=MISSING, index=0)
+    )
     built: Builder[model.Panel] = (
-        drawn.reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]).values(False))
-        .color_mode(shown.BigValueColorMode.BACKGROUND)
-        .graph_mode(shown.BigValueGraphMode.NONE)
-        .text_mode(shown.BigValueTextMode.AUTO)
+        _configure(stat.Panel(), panel, STAT_HEIGHT)
+        .mappings([model.SpecialValueMap(missing)])
+        .reduce_options(common.ReduceDataOptions().calcs(["last"]).values(False))
+        .color_mode(display.BigValueColorMode.BACKGROUND)
+        .graph_mode(display.BigValueGraphMode.NONE)
+        .text_mode(display.BigValueTextMode.AUTO)
     )
     return built
 
 
+def _table(panel: Panel) -> Builder[model.Panel]:
+    """Build a table with a row per label set and a column per query, sorted by the first query, descending."""
+    headings = {f"Value #{ref}": query.legend for ref, query in zip(REF_IDS, panel.queries, strict=False)}
+    organize = {"excludeByName": {"Time": True}, "renameByName": headings}
+    builder = (
+        _configure(table.Panel(), panel, HEIGHT)
+        .no_value(panel.no_data)
+        .with_transformation(model.DataTransformerConfig("merge", options={}))
+        .with_transformation(model.DataTransformerConfig("organize", options=organize))
+        .sort_by([common.TableSortByFieldState().display_name(panel.queries[0].legend).desc(True)])
+    )
+    for query in panel.queries:
+        if query.unit is not None:
+            builder = builder.override_by_name(query.legend, [model.DynamicConfigValue("unit", query.unit)])
+    built: Builder[model.Panel] = builder
+    return built
+
+
 def _timeline(panel: Panel) -> Builder[model.Panel]:
-    """States against time."""
-    drawn: Any = _described(statetimeline.Panel(), panel, HEIGHT)
     texts = {
         str(value): model.ValueMappingResult(text=state.text, color=state.color, index=index)
         for index, (value, state) in enumerate(panel.states.items())
     }
     built: Builder[model.Panel] = (
-        drawn.mappings([model.ValueMap(options=texts)])
+        _configure(statetimeline.Panel(), panel, HEIGHT)
+        .mappings([model.ValueMap(options=texts)])
         .merge_values(True)
-        .show_value(shown.VisibilityMode.AUTO)
+        .show_value(display.VisibilityMode.AUTO)
         .row_height(0.8)
         .legend(
             common.VizLegendOptions()
             .show_legend(True)
-            .display_mode(shown.LegendDisplayMode.LIST)
-            .placement(shown.LegendPlacement.BOTTOM)
+            .display_mode(display.LegendDisplayMode.LIST)
+            .placement(display.LegendPlacement.BOTTOM)
         )
     )
     return built
 
 
-_DRAWN: Final = {Kind.LINES: _lines, Kind.STACK: _lines, Kind.STAT: _stat, Kind.TIMELINE: _timeline}
+_BUILDERS: Final = {Kind.STAT: _stat, Kind.TABLE: _table, Kind.TIMELINE: _timeline}
 
 
-def _described(drawn: Any, panel: Panel, height: int) -> Any:
-    """What all kinds of panels share. The builders have the same methods and no common type for them."""
+def _configure(builder: Any, panel: Panel, height: int) -> Any:
+    """Apply the settings that all panels share. The SDK's builders have the same methods but no common type."""
+    targets = []
+    for ref, query in zip(REF_IDS, panel.queries, strict=False):
+        target = prometheus.Dataquery().expr(query.expr).legend_format(query.legend).ref_id(ref)
+        if panel.kind is Kind.TABLE:
+            target = target.format(PromQueryFormat.TABLE)
+        # Grafana rounds the end of a range query down to the step: over a week, its last value is half an hour old.
+        targets.append(target.instant() if panel.kind in (Kind.STAT, Kind.TABLE) else target.range())
+    steps = [model.Threshold(value=limit.value, color=limit.color) for limit in panel.limits]
     return (
-        drawn.title(panel.title)
+        builder.title(panel.title)
         .description(panel.description)
         .datasource(SOURCE)
         .unit(panel.unit)
-        .thresholds(_thresholds(panel.limits))
-        .targets([_target(query, ref) for query, ref in zip(panel.queries, "ABCDEFGH", strict=False)])
+        .thresholds(dashboard.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps))
+        .targets(targets)
         .span(panel.width)
         .height(height)
     )
-
-
-def _thresholds(limits: tuple[Limit, ...]) -> Builder[model.ThresholdsConfig]:
-    steps = [model.Threshold(value=limit.value, color=limit.color) for limit in limits]
-    return dashboard.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps)
-
-
-def _target(query: Query, ref: str) -> prometheus.Dataquery:
-    return prometheus.Dataquery().expr(query.expr).legend_format(query.legend).ref_id(ref).range()

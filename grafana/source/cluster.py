@@ -1,21 +1,21 @@
-"""The dashboard *Cluster*: who leads, how far the copies are, what disks and peers do."""
+"""The *Cluster* dashboard: roles, failovers, replication, disks and refused peers."""
 
 from __future__ import annotations
 
 from typing import Final
 
 from grafana.source.panels import (
+    AGO,
     BAD,
     BYTES,
-    CLUSTER,
     COUNT,
+    DATE,
     FAIR,
     GOOD,
     NEUTRAL,
     PER_SECOND,
     SECONDS,
     SHARE,
-    WINDOW,
     Board,
     Kind,
     Limit,
@@ -23,42 +23,98 @@ from grafana.source.panels import (
     Query,
     Row,
     State,
+    stat,
+)
+from grafana.source.promql import (
+    CLUSTER,
+    FACULTIES,
+    SERVERS,
+    WINDOW,
+    current,
+    down,
+    events,
+    peak,
+    quantile,
     quantiles,
-)  # fmt: skip
+    while_up,
+)
+
+_RETENTION: Final = "15d"
+_FAILOVER: Final = "cluster, epoch, primary"
+"""The labels that identify a failover, whichever server reports it."""
+
+
+def _failover_times(window: str) -> str:
+    """Select the Unix time of every failover that a server reported during `window`; it may have happened earlier."""
+    return f"max by ({_FAILOVER}) (max_over_time(rsm_recent_failover_timestamp_seconds{{{CLUSTER}}}[{window}]))"
+
+
+def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
+    reported = f'max_over_time(rsm_recent_failover_seconds{{{CLUSTER}, phase=~"{phases}"}}[{window}])'
+    return f"sum by ({_FAILOVER}) (max by ({_FAILOVER}, phase) ({reported}))"
+
+
+def _latency(percent: int, title: str) -> Panel:
+    requests = quantile(percent, "aulario_request_seconds", f'{FACULTIES}, leg="program"', window="[5m]")
+    messages = quantile(percent, "chat_publish_seconds", CLUSTER, window="[5m]")
+    return stat(
+        title, "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
+        SECONDS, f"{while_up(requests, FACULTIES)} or {while_up(messages, SERVERS)}",
+        Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD), no_data="No requests",
+    )  # fmt: skip
+
+
+def _by_process(title: str, description: str, unit: str, expr: str, *limits: Limit, width: int = 12) -> Panel:
+    queries = (Query(f"sum by (cluster, instance) ({expr})", "{{instance}}"),)
+    return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), width=width)
+
+
+_IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
 
 _NOW: Final = Row(
     "Now",
     (
-        Panel(
-            "Primaries", "Servers that take themselves for primary. One is right; none answers nobody.", COUNT,
-            (Query(f"cluster:rsm_primaries:sum{{{CLUSTER}}}", "{{cluster}}"),),
-            (Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD)), Kind.STAT, 4,
+        stat(
+            "Primaries", "Servers that report the primary role. There must be exactly one.", COUNT,
+            f"cluster:rsm_primaries:sum{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
         ),
-        Panel(
-            "Copies", "Servers whose disk a commit waits for, the primary's included.", COUNT,
-            (Query(f"cluster:rsm_in_sync:primary{{{CLUSTER}}}", "{{cluster}}"),),
-            (Limit(None, BAD), Limit(1, FAIR), Limit(2, GOOD)), Kind.STAT, 4,
+        stat(
+            "Up-to-date backups", "Backups that respond, are in sync and can take over; 0 without a primary.", COUNT,
+            f"cluster:rsm_backups:up_to_date{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD),
         ),
-        Panel(
-            "Silent processes", "Did not answer the last scrape. Lock services do not count: one of two runs.", COUNT,
-            (Query(f'sum by (cluster) (1 - up{{{CLUSTER}, job!="aulario-lock"}})', "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(1, BAD)), Kind.STAT, 4,
+        _latency(50, "Latency, median"),
+        _latency(99, "Latency, p99"),
+        stat(
+            "Last failover took",
+            "From the old primary's last beacon until the new primary served. Planned switchovers do not count.",
+            SECONDS,
+            f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
+            Limit(None, GOOD), Limit(3, BAD), no_data="None recorded",
         ),
-        Panel(
-            "Epoch", "Rises with every change of the primary or of who is in sync; never falls.", COUNT,
-            (Query(f"max by (cluster) (rsm_epoch{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), Kind.STAT, 4,
+        stat(
+            "Last failover was", "When the most recent failover of the last 15 days happened.", AGO,
+            f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data="None recorded",
         ),
-        Panel(
-            "Alerts that fire", "Each has its section in docs/alerts.md.", COUNT,
-            (Query(f'sum(ALERTS{{{CLUSTER}, alertstate="firing"}}) or vector(0)', "firing"),),
-            (Limit(None, GOOD), Limit(1, BAD)), Kind.STAT, 4,
-        ),
-        Panel(
-            "Failovers, 24 h", "Times a backup took over.", COUNT,
-            (Query(f"sum by (cluster) (increase(rsm_failovers_total{{{CLUSTER}}}[24h]))", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD)), Kind.STAT, 4,
-        ),
+        stat(
+            "Failovers, 24 h", "Times that a backup replaced a failed primary, without planned switchovers.", COUNT,
+            f"count by (cluster) ({_failover_times('24h')} > time() - 86400)"
+            f" or 0 * count by (cluster) (up{{{SERVERS}}} == 1)",
+            Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD),
+        )._replace(width=6),
+        stat(
+            "Processes down", "Did not respond to the last scrape. Lock services are left out: only one of two runs.",
+            COUNT, f'sum by (cluster) (1 - up{{{CLUSTER}, job!="aulario-lock"}})', Limit(None, GOOD), Limit(1, BAD),
+        )._replace(width=6),
+        stat(
+            "Firing alerts", "Each alert has a section in docs/alerts.md.", COUNT,
+            f'count by (cluster) (ALERTS{{{CLUSTER}, alertstate="firing"}})'
+            f" or 0 * cluster:rsm_primaries:sum{{{CLUSTER}}}",
+            Limit(None, GOOD), Limit(1, BAD),
+        )._replace(width=6),
+        stat(
+            "Epoch", "Increases whenever the primary or the set of in-sync servers changes.", COUNT,
+            f"max by (cluster) ({current('rsm_epoch')})",
+        )._replace(width=6),
     ),
 )  # fmt: skip
 
@@ -66,65 +122,65 @@ _ROLES: Final = Row(
     "Roles",
     (
         Panel(
-            "Servers", "What each server was, to the resolution of the scrapes.", COUNT,
+            "Servers", "The role of each server. A step in which it missed a scrape is shown as down.", COUNT,
             (
                 Query(
-                    f'sum by (cluster, instance) (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)'
-                    f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-server"}} - 1)',
+                    f"{down(SERVERS)} or sum by (cluster, instance)"
+                    f' (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)',
                     "{{instance}}",
                 ),
             ),
-            (Limit(None, NEUTRAL),), Kind.TIMELINE, 12,
-            {
-                -1: State("no answer", BAD), 0: State("backup", NEUTRAL),
-                1: State("primary, opening", FAIR), 2: State("primary", GOOD),
+            kind=Kind.TIMELINE,
+            states={
+                -1: State("down", BAD), 0: State("backup", NEUTRAL),
+                1: State("primary, starting", FAIR), 2: State("primary", GOOD),
             },
         ),
         Panel(
-            "Witness and faculties",
-            "Whether each answered; the faculties also whether they know a server. Without a witness: whether the "
-            "engine answers each server.", COUNT,
+            "Failovers",
+            "Every failover in the selected time. The outage is the time to detect the failure plus the time to "
+            "promote the new primary; it does not depend on when clients send requests.", SECONDS,
             (
-                Query(f'up{{{CLUSTER}, job="aulario-witness"}} * 2 - 1', "{{instance}}"),
-                Query(f"rsm_engine_up{{{CLUSTER}}} * 2 - 1", "engine of {{instance}}"),
+                Query(f"{_IN_RANGE} * 1000", "When", DATE),
+                Query(f"{_failover_seconds('$__range')} and {_IN_RANGE}", "Outage"),
+                Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
+                Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
+            ),
+            kind=Kind.TABLE, no_data="None recorded",
+        ),
+        Panel(
+            "Witness and faculties",
+            "Whether each responded, and whether each faculty knows a primary. If NATS holds the log: whether each "
+            "server reaches it.", COUNT,
+            (
                 Query(
-                    f"sum by (cluster, instance) (aulario_server_followed{{{CLUSTER}}})"
-                    f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-faculty"}} - 1)',
+                    down(f'{CLUSTER}, job="aulario-witness"')
+                    + f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-witness"}})',
+                    "{{instance}}",
+                ),
+                Query(f"min_over_time(rsm_engine_up{{{CLUSTER}}}{WINDOW}) * 2 - 1", "engine of {{instance}}"),
+                Query(
+                    f"{down(FACULTIES)} or sum by (cluster, instance)"
+                    f" (min_over_time(aulario_server_followed{{{CLUSTER}}}{WINDOW}))",
                     "{{instance}}",
                 ),
             ),
-            (Limit(None, NEUTRAL),), Kind.TIMELINE, 12,
-            {-1: State("no answer", BAD), 0: State("without a server", FAIR), 1: State("well", GOOD)},
+            kind=Kind.TIMELINE, width=8,
+            states={-1: State("down", BAD), 0: State("no primary", FAIR), 1: State("up", GOOD)},
+        ),
+        _by_process(
+            "Epoch by process", "All processes agree within moments. One that stays lower is cut off.", COUNT,
+            current("rsm_epoch"), width=8,
         ),
         Panel(
-            "Failover by phase, at the servers",
-            "Mean of the last ten minutes: silence until the witness agreed, then until the new primary served, "
-            "then until its first answer.", SECONDS,
-            (Query(f"cluster_phase:rsm_failover_seconds:mean10m{{{CLUSTER}}}", "{{phase}}"),),
-            (Limit(None, GOOD), Limit(3, BAD)), Kind.STACK,
-        ),
-        Panel(
-            "Failover by phase, at the faculties",
-            "Mean of the last ten minutes: from the lost server's last beat until another one was followed, then until "
-            "the first result that stands.", SECONDS,
+            "Planned switchovers", "Times that a primary handed over its role, per step.", COUNT,
             (
                 Query(
-                    f"sum by (cluster, phase) (increase(aulario_outage_seconds_sum{{{CLUSTER}}}[10m]))"
-                    f" / sum by (cluster, phase) (increase(aulario_outage_seconds_count{{{CLUSTER}}}[10m]))",
-                    "{{phase}}",
+                    "sum by (cluster) (" + events("rsm_failovers_total", f'{CLUSTER}, kind="switchover"') + ")",
+                    "{{cluster}}",
                 ),
             ),
-            (Limit(None, GOOD), Limit(3, BAD)), Kind.STACK,
-        ),
-        Panel(
-            "Epoch by process", "All agree within a moment; who stays below is cut off.", COUNT,
-            (Query(f"sum by (cluster, instance) (rsm_epoch{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, NEUTRAL),),
-        ),
-        Panel(
-            "Failovers", "By kind, in the time between two points.", COUNT,
-            (Query(f"sum by (cluster, kind) (increase(rsm_failovers_total{{{CLUSTER}}}{WINDOW}))", "{{kind}}"),),
-            (Limit(None, GOOD), Limit(1, FAIR)), Kind.STACK,
+            kind=Kind.BARS, width=8,
         ),
     ),
 )  # fmt: skip
@@ -132,38 +188,55 @@ _ROLES: Final = Row(
 _REPLICATION: Final = Row(
     "Replication",
     (
-        Panel(
-            "Lag in events", "What a backup lacks of what the primary said it has.", COUNT,
-            (Query(f"sum by (cluster, instance) (rsm_replication_lag_events{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, GOOD), Limit(10_000, FAIR)),
+        _by_process(
+            "Lag in events", "Events that the primary has announced and a backup lacks; the peak of each step.", COUNT,
+            peak("rsm_replication_lag_events"), Limit(None, GOOD), Limit(10_000, FAIR),
+        ),
+        _by_process(
+            "Lag in time", "How long a backup has been behind; the peak of each step.", SECONDS,
+            peak("rsm_replication_lag_seconds"), Limit(None, GOOD), Limit(2, BAD),
         ),
         Panel(
-            "Lag in time", "For how long it has lacked something.", SECONDS,
-            (Query(f"sum by (cluster, instance) (rsm_replication_lag_seconds{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, GOOD), Limit(2, BAD)),
+            "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
+            quantiles("rsm_commit_seconds", CLUSTER), (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
         ),
         Panel(
-            "Commit", "From sealing a batch until it is durable on every copy.", SECONDS,
-            quantiles("rsm_commit_seconds", CLUSTER, "cluster", ""), (Limit(None, GOOD), Limit(0.3, BAD)),
-        ),
-        Panel(
-            "Durable write", "One write of the log, flushed. A write longer than stall_ms makes a server seem dead.",
+            "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
             SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", "{{instance}}"),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)),
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS,
         ),
         Panel(
-            "Events committed", "By the primary, a second.", PER_SECOND,
-            (Query(f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),),
+            "Events committed", "Events committed per second.", PER_SECOND,
+            (
+                Query(  # The commit point of a restarted server can be lower, which rate() takes for a counter reset.
+                    f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW})"
+                    f" unless resets(rsm_commit_seq{{{CLUSTER}}}{WINDOW}) > 0)",
+                    "{{cluster}}",
+                ),
+            ),
         ),
         Panel(
-            "Events in a batch", "What one flush carries: grows with the load.", COUNT,
-            quantiles("rsm_batch_events", CLUSTER, "cluster", ""), (Limit(None, NEUTRAL),),
+            "Events in a batch", "Events per fsync; grows with the load.", COUNT,
+            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS,
         ),
         Panel(
-            "Waiting for a commit", "How old the oldest batch is that has not committed; it grows while nothing does.",
-            SECONDS, (Query(f"cluster:rsm_commit_waiting_seconds:newest{{{CLUSTER}}}", "{{cluster}}"),),
+            "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
+            (Query(peak("cluster:rsm_commit_waiting_seconds:newest"), "{{cluster}}"),),
             (Limit(None, GOOD), Limit(2, BAD)),
+        ),
+        Panel(
+            "State digests",
+            "Whether each server's state matched its peers' at the latest comparison. Older servers do not compare.",
+            COUNT,
+            (
+                Query(
+                    f"sum by (cluster, instance) ({peak('rsm_state_diverged')} == 1) + 1"
+                    f" or sum by (cluster, instance) ({current('rsm_state_comparisons_total')} > bool 0)",
+                    "{{instance}}",
+                ),
+            ),
+            kind=Kind.TIMELINE,
+            states={0: State("not compared yet", NEUTRAL), 1: State("equal", GOOD), 2: State("different", BAD)},
         ),
     ),
 )  # fmt: skip
@@ -171,41 +244,20 @@ _REPLICATION: Final = Row(
 _STORAGE: Final = Row(
     "Storage and processes",
     (
-        Panel(
-            "Size of the log", "Of each server; both logs are equal.", BYTES,
-            (Query(f"sum by (cluster, instance) (rsm_log_bytes{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, NEUTRAL),), width=8,
+        _by_process("Size of the log", "Size of the stored batches.", BYTES, current("rsm_log_bytes"), width=8),
+        _by_process(
+            "Free disk", "Free share of the disk that holds the log.", SHARE,
+            f"{current('rsm_disk_free_bytes')} / rsm_disk_bytes{{{CLUSTER}}}",
+            Limit(None, BAD), Limit(0.05, FAIR), Limit(0.3, GOOD), width=8,
         ),
-        Panel(
-            "Free disk", "Share of the disk that the log is on.", SHARE,
-            (
-                Query(
-                    f"sum by (cluster, instance) (rsm_disk_free_bytes{{{CLUSTER}}})"
-                    f" / sum by (cluster, instance) (rsm_disk_bytes{{{CLUSTER}}})",
-                    "{{instance}}",
-                ),
-            ),
-            (Limit(None, BAD), Limit(0.05, FAIR), Limit(0.3, GOOD)), width=8,
+        _by_process(
+            "Replay at startup", "How long each server took to rebuild its state from the log.", SECONDS,
+            current("rsm_replay_seconds"), Limit(None, GOOD), Limit(60, FAIR), width=8,
         ),
-        Panel(
-            "Replay at the start", "How long each server took to fold its log when it started.", SECONDS,
-            (Query(f"sum by (cluster, instance) (rsm_replay_seconds{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, GOOD), Limit(60, FAIR)), width=8,
-        ),
-        Panel(
-            "Memory", "Resident, of each process.", BYTES,
-            (Query(f"sum by (cluster, instance) (process_resident_memory_bytes{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, NEUTRAL),),
-        ),
-        Panel(
-            "CPU", "Share of one core, of each process; the workers of a server are not in it.", SHARE,
-            (
-                Query(
-                    f"sum by (cluster, instance) (rate(process_cpu_seconds_total{{{CLUSTER}}}{WINDOW}))",
-                    "{{instance}}",
-                ),
-            ),
-            (Limit(None, GOOD), Limit(0.9, FAIR)),
+        _by_process("Memory", "Resident memory of each process.", BYTES, peak("process_resident_memory_bytes")),
+        _by_process(
+            "CPU", "Share of one core used by each process, without a server's workers.", SHARE,
+            f"rate(process_cpu_seconds_total{{{CLUSTER}}}{WINDOW})", Limit(None, GOOD), Limit(0.9, FAIR),
         ),
     ),
 )  # fmt: skip
@@ -214,38 +266,26 @@ _REFUSED: Final = Row(
     "Refused and ignored",
     (
         Panel(
-            "Refused peers", "Without a valid key, or with another's role, by socket and reason.", COUNT,
+            "Refused peers", "Peers without a valid key or with the wrong role, per step, by socket and reason.", COUNT,
             (
                 Query(
-                    f"topk(8, sum by (cluster, instance, socket, reason)"
-                    f" (increase(rsm_auth_refused_total{{{CLUSTER}}}{WINDOW})))",
+                    f"topk(8, sum by (cluster, instance, socket, reason) ({events('rsm_auth_refused_total')}))",
                     "{{instance}} {{socket}} {{reason}}",
                 ),
             ),
-            (Limit(None, GOOD), Limit(1, BAD)), width=8,
+            (Limit(None, GOOD), Limit(1, BAD)), Kind.BARS, 8,
         ),
         Panel(
-            "Ignored messages", "The eight most frequent reasons.", COUNT,
-            (
-                Query(
-                    f"topk(8, sum by (cluster, job, why) (increase(rsm_ignored_total{{{CLUSTER}}}{WINDOW})))",
-                    "{{job}} {{why}}",
-                ),
-            ),
-            (Limit(None, NEUTRAL),), width=8,
+            "Ignored messages", "Dropped messages per step, for the eight most frequent reasons.", COUNT,
+            (Query(f"topk(8, sum by (cluster, job, why) ({events('rsm_ignored_total')}))", "{{job}} {{why}}"),),
+            kind=Kind.BARS, width=8,
         ),
         Panel(
-            "Epochs that are over, histories that differ",
-            "A few of the first belong to every change of role; of the second there must never be one.", COUNT,
+            "Stale epochs and log mismatches",
+            "A few messages from an old epoch are normal at a role change. Log mismatches must stay at 0.", COUNT,
             (
-                Query(
-                    f"sum by (cluster, instance) (increase(rsm_stale_epoch_total{{{CLUSTER}}}{WINDOW}))",
-                    "{{instance}} stale epoch",
-                ),
-                Query(
-                    f"sum by (cluster, instance) (rsm_digest_mismatch_total{{{CLUSTER}}})",
-                    "{{instance}} other history",
-                ),
+                Query(f"sum by (cluster, instance) ({events('rsm_stale_epoch_total')})", "{{instance}} stale epoch"),
+                Query(f"sum by (cluster, instance) ({peak('rsm_digest_mismatch_total')})", "{{instance}} log mismatch"),
             ),
             (Limit(None, GOOD), Limit(1, FAIR)), width=8,
         ),

@@ -1,4 +1,4 @@
-"""The dashboard *Messages*: who is connected to a messenger, how fast messages come, and where they are kept."""
+"""The *Messages* dashboard: a messenger's clients, latency, stores and locks."""
 
 from __future__ import annotations
 
@@ -7,14 +7,11 @@ from typing import Final
 from grafana.source.panels import (
     BAD,
     BYTES,
-    CLUSTER,
     COUNT,
     FAIR,
     GOOD,
-    NEUTRAL,
     PER_SECOND,
     SECONDS,
-    WINDOW,
     Board,
     Kind,
     Limit,
@@ -22,81 +19,72 @@ from grafana.source.panels import (
     Query,
     Row,
     State,
-    quantiles,
-)  # fmt: skip
+    stat,
+)
+from grafana.source.promql import CLUSTER, WINDOW, current, down, events, peak, quantiles
 
-_BINDER: Final = f'up{{{CLUSTER}, job="aulario-binder"}}'
-"""Every messenger has one, and nothing else has."""
+_IN_MESSENGER: Final = f'and on (cluster) up{{{CLUSTER}, job="aulario-binder"}}'
+"""Leaves out clusters that allocate rooms: only a messenger has a binder."""
+
+_SERVICES: Final = f'{CLUSTER}, job=~"aulario-(binder|store)"'
 
 _NOW: Final = Row(
     "Now",
     (
-        Panel(
-            "Managers", "Servers that lead. One is right; with none nobody can sign in or hear anything.", COUNT,
-            (Query(f"cluster:rsm_primaries:sum{{{CLUSTER}}} and on (cluster) {_BINDER}", "{{cluster}}"),),
-            (Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD)), Kind.STAT, 4,
+        stat(
+            "Primaries", "There must be exactly one. Users need it to sign in and to receive messages.", COUNT,
+            f"cluster:rsm_primaries:sum{{{CLUSTER}}} {_IN_MESSENGER}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
         ),
-        Panel(
-            "Lock services", "That the binder knows. Without one nobody can send.", COUNT,
-            (Query(f"max by (cluster) (chat_lock_services{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, BAD), Limit(1, GOOD)), Kind.STAT, 4,
+        stat(
+            "Lock services", "Lock services registered with the binder. Sending needs one.", COUNT,
+            f"max by (cluster) ({current('chat_lock_services')})", Limit(None, BAD), Limit(1, GOOD),
         ),
-        Panel(
-            "Stores", "That answer. Five are right; with fewer than two nobody can send.", COUNT,
-            (Query(f'sum by (cluster) (up{{{CLUSTER}, job="aulario-store"}})', "{{cluster}}"),),
-            (Limit(None, BAD), Limit(2, FAIR), Limit(5, GOOD)), Kind.STAT, 4,
+        stat(
+            "Stores", "Stores that respond. There should be five; sending needs two.", COUNT,
+            f'sum by (cluster) (up{{{CLUSTER}, job="aulario-store"}})',
+            Limit(None, BAD), Limit(2, FAIR), Limit(5, GOOD),
         ),
-        Panel(
-            "Screens", "Users and censors who are connected.", COUNT,
-            (Query(f"sum by (cluster) (chat_screens{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), Kind.STAT, 4,
+        stat("Clients", "Connected users and censors.", COUNT, f"sum by (cluster) ({current('chat_screens')})"),
+        stat(
+            "Groups", "Chat groups that clients can subscribe to.", COUNT,
+            f"max by (cluster) ({current('chat_groups')})",
         ),
-        Panel(
-            "Groups", "Each is a topic that screens subscribe to.", COUNT,
-            (Query(f"max by (cluster) (chat_groups{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), Kind.STAT, 4,
-        ),
-        Panel(
-            "Messages", "Messages and adverts that are stored.", COUNT,
-            (Query(f"max by (cluster) (chat_messages{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), Kind.STAT, 4,
-        ),
+        stat("Messages", "Stored messages and adverts.", COUNT, f"max by (cluster) ({current('chat_messages')})"),
     ),
 )  # fmt: skip
 
-_SCREENS: Final = Row(
-    "Screens",
+_CLIENTS: Final = Row(
+    "Clients",
     (
         Panel(
-            "Publishing", "From a message's arrival at the manager until it was sent to every screen.", SECONDS,
-            quantiles("chat_publish_seconds", CLUSTER, "cluster", ""), (Limit(None, GOOD), Limit(0.5, BAD)), width=8,
+            "Publishing", "From a message's arrival at the primary until it was sent to every subscriber.", SECONDS,
+            quantiles("chat_publish_seconds", CLUSTER), (Limit(None, GOOD), Limit(0.5, BAD)), Kind.POINTS, 8,
         ),
         Panel(
-            "Published and delivered", "Messages, adverts and notices, a second; each is delivered to many screens.",
+            "Published and delivered", "Messages, adverts and notices per second. Each is delivered to many clients.",
             PER_SECOND,
             (
                 Query(f"sum by (cluster) (rate(chat_published_total{{{CLUSTER}}}{WINDOW}))", "published"),
                 Query(f"sum by (cluster) (rate(chat_delivered_total{{{CLUSTER}}}{WINDOW}))", "delivered"),
             ),
-            (Limit(None, NEUTRAL),), width=8,
+            width=8,
         ),
         Panel(
-            "Missed events", "Screens did not read fast enough, in the time between two points.", COUNT,
-            (Query(f"sum by (cluster) (increase(chat_missed_total{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(1, BAD)), width=8,
+            "Missed events", "Events dropped because a client read too slowly, per step.", COUNT,
+            (Query(f"sum by (cluster) ({events('chat_missed_total')})", "{{cluster}}"),),
+            (Limit(None, GOOD), Limit(1, BAD)), Kind.BARS, 8,
         ),
         Panel(
-            "Connected", "Screens, and their subscriptions to groups.", COUNT,
+            "Connected", "Connected clients and their subscriptions to groups.", COUNT,
             (
-                Query(f"sum by (cluster) (chat_screens{{{CLUSTER}}})", "screens"),
-                Query(f"sum by (cluster) (chat_subscriptions{{{CLUSTER}}})", "subscriptions"),
+                Query(f"sum by (cluster) ({current('chat_screens')})", "clients"),
+                Query(f"sum by (cluster) ({current('chat_subscriptions')})", "subscriptions"),
             ),
-            (Limit(None, NEUTRAL),),
         ),
         Panel(
-            "Lost screens", "They fell silent without signing out, in the time between two points.", COUNT,
-            (Query(f"sum by (cluster) (increase(chat_lost_total{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(10, FAIR)),
+            "Lost clients", "Clients that timed out without signing out, per step.", COUNT,
+            (Query(f"sum by (cluster) ({events('chat_lost_total')})", "{{cluster}}"),),
+            (Limit(None, GOOD), Limit(10, FAIR)), Kind.BARS,
         ),
     ),
 )  # fmt: skip
@@ -105,26 +93,25 @@ _STORAGE: Final = Row(
     "Storage",
     (
         Panel(
-            "Write", "From a message's arrival at a store until it was on its disk.", SECONDS,
+            "Write", "From a message's arrival at a store until it is on disk.", SECONDS,
             quantiles("chat_write_seconds", CLUSTER, "cluster, instance", "{{instance}}"),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)),
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)), Kind.POINTS,
         ),
         Panel(
-            "Waiting for the disk", "Writes and reads that a store has not begun; with 256 it refuses more.", COUNT,
-            (Query(f"sum by (cluster, instance) (chat_writes_waiting{{{CLUSTER}}})", "{{instance}}"),),
+            "Waiting for the disk", "Queued writes and reads, at their peak. At 256 a store refuses more.", COUNT,
+            (Query(f"sum by (cluster, instance) ({peak('chat_writes_waiting')})", "{{instance}}"),),
             (Limit(None, GOOD), Limit(100, FAIR), Limit(256, BAD)),
         ),
         Panel(
-            "Messages by store", "All stores get all messages.", COUNT,
-            (Query(f"sum by (cluster, instance) (chat_messages{{{CLUSTER}}})", "{{instance}}"),),
-            (Limit(None, NEUTRAL),),
+            "Messages by store", "Every store receives every message.", COUNT,
+            (Query(f"sum by (cluster, instance) ({current('chat_messages')})", "{{instance}}"),),
         ),
         Panel(
-            "Copies that lag", "Messages that another store had some scrapes ago, and this one still lacks.", COUNT,
+            "Store lag", "Messages that another store had a few scrapes ago and this one still lacks.", COUNT,
             (
                 Query(
                     f"clamp_min(max by (cluster) (min_over_time(chat_messages{{{CLUSTER}}}{WINDOW})) - on (cluster)"
-                    f" group_right () sum by (cluster, instance) (chat_messages{{{CLUSTER}}}), 0)",
+                    f" group_right () sum by (cluster, instance) ({current('chat_messages')}), 0)",
                     "{{instance}}",
                 ),
             ),
@@ -137,19 +124,17 @@ _LOCKS: Final = Row(
     "Locks",
     (
         Panel(
-            "Locks by answer", "OK: somebody may write. BUSY: others wrote to that group for two seconds.", PER_SECOND,
+            "Lock requests", "OK: granted. BUSY: other writers held the group for two seconds.", PER_SECOND,
             (Query(f"sum by (cluster, code) (rate(chat_locks_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
-            (Limit(None, NEUTRAL),), Kind.STACK, 8,
+            kind=Kind.STACK, width=8,
         ),
         Panel(
-            "Locks held", "Groups to which somebody writes now.", COUNT,
-            (Query(f"sum by (cluster) (chat_locks_held{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), width=8,
+            "Locks held", "Groups that are being written to; the peak of each step.", COUNT,
+            (Query(f"max by (cluster) ({peak('chat_locks_held')})", "{{cluster}}"),), width=8,
         ),
         Panel(
-            "Epoch of the lock service", "Rises whenever one takes the place of another.", COUNT,
-            (Query(f"max by (cluster) (chat_lock_epoch{{{CLUSTER}}})", "{{cluster}}"),),
-            (Limit(None, NEUTRAL),), width=8,
+            "Epoch of the lock service", "Increases whenever one lock service replaces another.", COUNT,
+            (Query(f"max by (cluster) ({current('chat_lock_epoch')})", "{{cluster}}"),), width=8,
         ),
     ),
 )  # fmt: skip
@@ -158,36 +143,36 @@ _PROCESSES: Final = Row(
     "Processes",
     (
         Panel(
-            "Parts", "Whether each answered. A lock service is shown while it does: one of two runs.", COUNT,
+            "Services", "Whether each responded. Only one of two lock services runs; it is shown while it responds.",
+            COUNT,
             (
                 Query(
-                    f'up{{{CLUSTER}, job=~"aulario-(binder|store)"}} or up{{{CLUSTER}, job="aulario-lock"}} == 1',
+                    f"{down(_SERVICES)} or sum by (cluster, instance)"
+                    f' (up{{{CLUSTER}, job=~"aulario-(binder|store|lock)"}} == 1)',
                     "{{instance}}",
                 ),
             ),
-            (Limit(None, NEUTRAL),), Kind.TIMELINE, 8, {0: State("no answer", BAD), 1: State("well", GOOD)},
+            kind=Kind.TIMELINE, width=8, states={-1: State("down", BAD), 1: State("up", GOOD)},
         ),
         Panel(
-            "Refused or not delivered", "By process and reason, in the time between two points.", COUNT,
+            "Refused or not delivered", "Dropped messages per step, for the eight most frequent reasons.", COUNT,
             (
                 Query(
-                    f"topk(8, sum by (cluster, job, why) (increase(rsm_ignored_total{{{CLUSTER}}}{WINDOW}))"
-                    f" and on (cluster) {_BINDER})",
+                    f"topk(8, sum by (cluster, job, why) ({events('rsm_ignored_total')}) {_IN_MESSENGER})",
                     "{{job}} {{why}}",
                 ),
             ),
-            (Limit(None, NEUTRAL),), width=8,
+            kind=Kind.BARS, width=8,
         ),
         Panel(
-            "Memory", "Resident, of each process.", BYTES,
+            "Memory", "Resident memory of each process.", BYTES,
             (
                 Query(
-                    f"sum by (cluster, instance) (process_resident_memory_bytes{{{CLUSTER}}})"
-                    f" and on (cluster) {_BINDER}",
+                    f"sum by (cluster, instance) ({peak('process_resident_memory_bytes')}) {_IN_MESSENGER}",
                     "{{instance}}",
                 ),
             ),
-            (Limit(None, NEUTRAL),), width=8,
+            width=8,
         ),
     ),
 )  # fmt: skip
@@ -195,7 +180,7 @@ _PROCESSES: Final = Row(
 MESSAGES_BOARD: Final = Board(
     "aulario-messages",
     "Messages",
-    "Screens, latency, stores and locks of a messenger.",
-    (_NOW, _SCREENS, _STORAGE, _LOCKS, _PROCESSES),
+    "Clients, latency, stores and locks of a messenger.",
+    (_NOW, _CLIENTS, _STORAGE, _LOCKS, _PROCESSES),
     {"cluster": "chat_groups"},
 )

@@ -1,4 +1,4 @@
-"""What a dashboard is made of, as plain values. `$cluster` in a query is the cluster that the reader chose."""
+"""Plain data types that describe a dashboard."""
 
 from __future__ import annotations
 
@@ -8,73 +8,81 @@ from typing import Final, NamedTuple
 
 SECONDS: Final = "s"
 BYTES: Final = "bytes"
-COUNT: Final = "short"
+COUNT: Final = "locale"
+"""A number with all its digits: the unit `short` would round 1,234 to 1.23 K."""
 PER_SECOND: Final = "cps"
 SHARE: Final = "percentunit"
+DATE: Final = "dateTimeAsIso"
+AGO: Final = "dateTimeFromNow"
+"""`DATE` and `AGO` take Unix time in milliseconds."""
 
 GOOD: Final = "green"
 FAIR: Final = "yellow"
 BAD: Final = "red"
 NEUTRAL: Final = "blue"
-
-CLUSTER: Final = 'cluster=~"$cluster"'
-"""Every query's first matcher."""
-
-WINDOW: Final = "[$__rate_interval]"
+MISSING: Final = "#808080"
 
 
 class Kind(Enum):
-    """How a panel draws its queries."""
+    """The visualization of a panel. `STAT` and `TABLE` use instant queries."""
 
     LINES = "lines"
+    POINTS = "points"
     STACK = "stack"
+    BARS = "bars"
     STAT = "stat"
+    TABLE = "table"
     TIMELINE = "timeline"
 
 
 class Query(NamedTuple):
-    """One expression and what its curves are called; `{{label}}` stands for a label's value."""
+    """A PromQL expression and its legend, in which `{{label}}` is replaced by the label's value.
+
+    In a table each query is a column: `legend` is its heading, and `unit` overrides the panel's unit.
+    """
 
     expr: str
     legend: str
+    unit: str | None = None
 
 
 class Limit(NamedTuple):
-    """From `value` on a curve is shown in `color`; None begins the scale."""
+    """A threshold: values from `value` upward are shown in `color`. None is the base of the scale."""
 
     value: float | None
     color: str
 
 
 class State(NamedTuple):
-    """What a value is called in a timeline."""
+    """The text and color of one value in a state timeline."""
 
     text: str
     color: str
 
 
 class Panel(NamedTuple):
-    """One panel: 24 units of `width` are a line."""
+    """A dashboard panel. The dashboard is 24 units wide. A stat or table without data shows `no_data`."""
 
     title: str
     description: str
     unit: str
     queries: tuple[Query, ...]
-    limits: tuple[Limit, ...] = (Limit(None, GOOD),)
+    limits: tuple[Limit, ...] = (Limit(None, NEUTRAL),)
     kind: Kind = Kind.LINES
     width: int = 12
     states: Mapping[int, State] = {}
+    no_data: str = "No data"
 
 
 class Row(NamedTuple):
-    """A heading and what stands below it."""
+    """A group of panels under a heading."""
 
     title: str
     panels: tuple[Panel, ...]
 
 
 class Board(NamedTuple):
-    """One dashboard. `variables` maps further choices of the reader to the metric whose label they name."""
+    """A dashboard. `variables` maps each additional variable, a label name, to the metric that has the label."""
 
     uid: str
     title: str
@@ -83,13 +91,7 @@ class Board(NamedTuple):
     variables: Mapping[str, str] = {}
 
 
-def quantiles(histogram: str, matchers: str, by: str, legend: str) -> tuple[Query, ...]:
-    """p50, p95 and p99 of a histogram, a curve for each value of the labels `by`."""
-    labels = f"{by}, le" if by else "le"
-    return tuple(
-        Query(
-            f"histogram_quantile({percent / 100}, sum by ({labels}) (rate({histogram}_bucket{{{matchers}}}{WINDOW})))",
-            f"p{percent} {legend}".strip(),
-        )
-        for percent in (50, 95, 99)
-    )
+def stat(title: str, description: str, unit: str, expr: str, *limits: Limit, no_data: str = "No data") -> Panel:
+    """Return a stat panel with one value per cluster."""
+    queries = (Query(expr, "{{cluster}}"),)
+    return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), Kind.STAT, 4, no_data=no_data)

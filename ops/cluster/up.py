@@ -163,12 +163,12 @@ def up(
 
 
 def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
-    """Start a Prometheus under the cluster's supervisor, and add its address to the ready line."""
+    """Start Prometheus under the supervisor, wait for its first scrapes, and add its URL to the ready line."""
     options = ["--chat"] if chat else []
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
     url = observed_url(cluster.config)
-    silent = f"no answer from {url}"
-    cluster.supervisor.await_ready(lambda: None if is_ready(cluster.config) else silent, READY_WITHIN_S)
+    waiting = f"Prometheus at {url} does not respond, or has not scraped every process yet"
+    cluster.supervisor.await_ready(lambda: None if is_ready(cluster.config) else waiting, READY_WITHIN_S)
     cluster.ready["prometheus"] = {"url": url}
 
 

@@ -11,8 +11,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlencode
 from urllib.request import urlopen
 
-from ops.cluster.prometheus.alerts import ALERTS
-from ops.cluster.prometheus.recording import RECORDINGS
+from ops.cluster.prometheus.command import INTERVAL_S
 from tests.process.running_cluster import metrics
 from tests.waiting import WITHIN_S
 
@@ -22,8 +21,15 @@ BOARDS = tuple(sorted((GRAFANA / "dashboards").glob("*.json")))
 MESSAGES_BOARD = GRAFANA / "dashboards" / "messages.json"
 """It is about messengers, the others about rooms."""
 
-CHOICES = {"$__rate_interval": "30s", "$__range": "5m", "$cluster": ".*", "$term": ".*"}
-"""What Grafana puts in place of its variables when everything is chosen."""
+
+def rules(name: str) -> dict[str, str]:
+    """Return the text of each rule in a rule file, by the name of the alert or recorded series."""
+    text = (GRAFANA / "prometheus" / name).read_text(encoding="utf-8")
+    return dict(re.findall(r"^ {6}- (?:alert|record): (\S+)\n((?: {8}.*\n)+)", text, re.MULTILINE))
+
+
+def _expr(rule: str) -> str:
+    return re.findall(r"expr: \|\n((?: {10}.*\n)+)", rule)[0]
 
 
 class Expression(NamedTuple):
@@ -45,29 +51,31 @@ def panel_expressions(boards: Iterable[Path]) -> Iterator[Expression]:
     for board in boards:
         for panel in panels(board):
             for target in panel["targets"]:
-                yield Expression(f"{board.stem}: {panel['title']}", _chosen(target["expr"]))
+                yield Expression(f"{board.stem}: {panel['title']}", interpolate(target["expr"]))
         for annotation in json.loads(board.read_text(encoding="utf-8"))["annotations"]["list"]:
-            yield Expression(f"{board.stem}: annotation {annotation['name']}", _chosen(annotation["expr"]))
+            yield Expression(f"{board.stem}: annotation {annotation['name']}", interpolate(annotation["expr"]))
 
 
 def recording_expressions() -> Iterator[Expression]:
     """What is recorded, and what it is recorded from."""
-    for rule in RECORDINGS:
-        yield Expression(f"recorded {rule.name}", rule.name)
-        yield Expression(f"recording {rule.name}", rule.expr)
+    for name, rule in rules("recording.yml").items():
+        yield Expression(f"recorded {name}", name)
+        yield Expression(f"recording {name}", _expr(rule))
 
 
 def alert_expressions() -> Iterator[Expression]:
     """Alerts, which say nothing while all is well."""
-    for alert in ALERTS:
-        yield Expression(f"alert {alert.name}", alert.expr)
+    for name, rule in rules("alerts.yml").items():
+        yield Expression(f"alert {name}", _expr(rule))
 
 
-def _chosen(expr: str) -> str:
-    for variable, value in CHOICES.items():
-        expr = expr.replace(variable, value)
-    assert not re.search(r"\$\w", expr), expr
-    return expr
+def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
+    """Replace Grafana's variables, with all clusters and terms selected."""
+    values = {
+        "cluster": ".*", "term": ".*", "__range": f"{range_s}s", "__range_s": range_s, "__interval": f"{step_s}s",
+        "__interval_ms": step_s * 1_000, "__rate_interval": f"{max(step_s + INTERVAL_S, 4 * INTERVAL_S)}s",
+    }  # fmt: skip
+    return re.sub(r"\$(\w+)", lambda match: str(values[match[1]]), expr)
 
 
 def ask(url: str, expr: str) -> list[tuple[Mapping[str, str], float]]:

@@ -12,17 +12,16 @@ from typing import Any
 import pytest
 
 from grafana.source.__main__ import generated
-from ops.cluster.prometheus.alerts import ALERTS
-from ops.cluster.prometheus.recording import RECORDINGS
-from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY, panels
+from tests.observability.dashboard import color
+from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY, panels, rules
 from tests.waiting import WITHIN_S
 
 PROMETHEUS = GRAFANA / "prometheus"
 SECTIONS = ("Meaning", "Effect", "Look at", "Do", "Solved")
 ALERT_NAMES = (
-    "NoPrimary", "TwoPrimaries", "DigestMismatch", "BackupMissing", "NothingCommits", "LagHigh", "WitnessMissing",
-    "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded", "LimitReached",
-    "LabsExhausted", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling", "NoLockService",
+    "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
+    "WitnessMissing", "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
+    "LimitReached", "LabsExhausted", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling", "NoLockService",
     "StorageDown", "StoreMissing", "ScreensMissEvents",
 )  # fmt: skip
 
@@ -76,21 +75,49 @@ def test_the_example_of_routing_sends_each_severity_where_it_belongs(labels: lis
 
 
 def test_the_alerts_are_these_each_with_a_runbook_section_of_five_parts() -> None:
-    assert tuple(alert.name for alert in ALERTS) == ALERT_NAMES
+    alerts = rules("alerts.yml")
+    assert tuple(alerts) == ALERT_NAMES
     text = (REPOSITORY / "docs/alerts.md").read_text(encoding="utf-8")
-    for alert in ALERTS:
-        assert re.search(rf"^\| {alert.severity}: .*\b{alert.name}\b", text, re.MULTILINE), alert.name
-        section = re.search(rf"^## {alert.name}\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
-        assert section is not None, alert.name
+    for name, rule in alerts.items():
+        (severity,) = re.findall(r"severity: (\w+)", rule)
+        assert re.search(rf"^\| {severity}: .*\b{name}\b", text, re.MULTILINE), name
+        section = re.search(rf"^## {name}\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
+        assert section is not None, name
         parts = re.findall(r"^\*\*(.*?)\.\*\*", section[1], re.MULTILINE)
-        assert tuple(parts) == SECTIONS, alert.name
-        assert alert.runbook == f"docs/alerts.md#{alert.name.lower()}"
+        assert tuple(parts) == SECTIONS, name
+        assert f"runbook_url: docs/alerts.md#{name.lower()}\n" in rule
 
 
 def test_every_recorded_series_is_explained() -> None:
     text = (PROMETHEUS / "recording.yml").read_text(encoding="utf-8")
-    explained = dict(re.findall(r"^# (\S+): (.+)$", text, re.MULTILINE))
-    assert explained.keys() == set(re.findall(r'- record: "(.+)"', text)) == {rule.name for rule in RECORDINGS}
+    explained = re.findall(r"# .+\n +- record: (.+)", text)
+    assert explained == re.findall(r"- record: (.+)", text) == list(rules("recording.yml"))
+
+
+@pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
+def test_a_stat_shows_the_present_and_is_not_green_without_data(board: Path) -> None:
+    stats = [panel for panel in panels(board) if panel["type"] == "stat"]
+    assert stats
+    for panel in stats:
+        assert all(target["instant"] and not target["range"] for target in panel["targets"]), panel["title"]
+        assert color(panel, None) == "#808080", panel["title"]
+
+
+def test_the_first_line_of_cluster_shows_roles_latency_and_the_last_failover() -> None:
+    first_line = [panel["title"] for panel in panels(GRAFANA / "dashboards/cluster.json") if panel["gridPos"]["y"] == 1]
+    assert {"Primaries", "Up-to-date backups", "Latency, median", "Last failover took"} <= set(first_line)
+
+
+def test_provisioning_fits_a_grafana_that_has_other_data_sources() -> None:
+    source = (GRAFANA / "provisioning/datasources/prometheus.yml").read_text(encoding="utf-8")
+    assert "isDefault" not in source
+    (path,) = re.findall(r"path: (.+)", (GRAFANA / "provisioning/dashboards/aulario.yml").read_text(encoding="utf-8"))
+    assert path in (REPOSITORY / "docs/monitoring.md").read_text(encoding="utf-8")
+    for board in BOARDS:
+        document = json.loads(board.read_text(encoding="utf-8"))
+        assert f"uid: {document['templating']['list'][0]['current']['value']}\n" in source
+        assert document["links"]
+        assert not [each for each in (*document["links"], *document["annotations"]["list"]) if "placement" in each]
 
 
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from nodes.chat.storage import COPIES
+from tests.observability.dashboard import RANGES_S, stat
 from tests.observability.queries import (
     MESSAGES_BOARD,
     alert_expressions,
@@ -68,6 +69,13 @@ def test_what_was_written_is_counted_where_it_went(chat: RunningChat) -> None:
     wait_for(lambda: the_value(url, 'chat_locks_total{code="OK"}') == MESSAGES, "a lock for each")
     for name, expr in alert_expressions():
         assert name in ABOUT_OTHERS or not ask(url, expr), name
+
+
+def test_the_cluster_dashboard_covers_a_messenger(chat: RunningChat) -> None:
+    url = chat.ready["prometheus"]["url"]
+    wait_for(lambda: stat(url, "cluster", "Latency, median", RANGES_S[-1]), "the time to publish")
+    wait_for(lambda: stat(url, "cluster", "Up-to-date backups", RANGES_S[-1]) == 1, "its backup")
+    wait_for(lambda: stat(url, "messages", "Messages", RANGES_S[-1]) == MESSAGES, "every message")
 
 
 def test_every_metric_is_documented_and_every_documented_one_exists(chat: RunningChat) -> None:

@@ -1,3 +1,4 @@
+# Copy grafana/dashboards to the path below, or change the path.
 apiVersion: 1
 providers:
   - name: aulario

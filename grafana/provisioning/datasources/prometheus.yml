@@ -1,5 +1,6 @@
-# PROMETHEUS_URL and PROMETHEUS_INTERVAL are given to Grafana's process; `aulario up --observe` prints the command.
-# The interval is that of the scrapes (5s): the ranges of the dashboards follow it. Without one Grafana takes 15s.
+# PROMETHEUS_URL and PROMETHEUS_INTERVAL come from Grafana's environment; see docs/monitoring.md.
+# PROMETHEUS_INTERVAL is the scrape interval (5s), from which Grafana derives steps and ranges. It defaults to 15s.
+# Not marked as the default data source: Grafana does not start if two provisioned sources are.
 apiVersion: 1
 datasources:
   - name: Aulario
@@ -7,7 +8,6 @@ datasources:
     type: prometheus
     access: proxy
     url: $PROMETHEUS_URL
-    isDefault: true
     jsonData:
       timeInterval: $PROMETHEUS_INTERVAL
       httpMethod: POST

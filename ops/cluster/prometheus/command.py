@@ -1,32 +1,32 @@
-"""`aulario prometheus`: replace this process by a Prometheus that watches a cluster."""
+"""`aulario prometheus`: replace this process with a Prometheus that monitors a cluster."""
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import socket
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
-from urllib.error import URLError
 from urllib.request import urlopen
 
 import click
 
-import ops
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
 from nodes.process.parent import die_with_parent
 from ops.cluster.directory import config_in_force, write_whole
-from ops.cluster.prometheus.configuration import ALERTS_FILE, RECORDING_FILE, alerts_yml, prometheus_yml, recording_yml
+from ops.cluster.prometheus.configuration import prometheus_yml
+from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, rules_yml
 from ops.terminal.exits import UNREACHABLE, Stopped
 from ops.terminal.options import directory_option, parent_option
 
 PROGRAM: Final = "prometheus"
 PORT: Final = 9690
-"""Its port beside a cluster on the usual ports. With a base port it is the last port of the cluster's range."""
+"""The default port. A cluster with a base port uses the last port of its range instead."""
 
 INTERVAL_S: Final = 2
-"""Short, because the cluster is on the same host: a change of roles shows within two seconds."""
+"""The scrape interval. Scrapes on one host are cheap, so role changes can show up within two seconds."""
 
 GRAFANA_IMAGE: Final = "grafana/grafana:12.4.16"
 """The last minor release of a major version has the longest support: this one until May 2027."""
@@ -36,36 +36,39 @@ READY_LIMIT_S: Final = 1.0
 
 
 def listen_port(config: ClusterConfig) -> int:
-    """The port of the Prometheus that `up` runs."""
+    """Return the port of the Prometheus that `up` runs."""
     return PORT if config.base_port is None else config.base_port + BASE_PORTS - 1
 
 
 def observed_url(config: ClusterConfig) -> str:
-    """The address of the Prometheus that `up` runs."""
+    """Return the URL of the Prometheus that `up` runs."""
     return f"http://{HOST}:{listen_port(config)}"
 
 
 def is_ready(config: ClusterConfig) -> bool:
-    """Whether it answers queries."""
+    """Return whether Prometheus is running and has tried to scrape every target since it started.
+
+    Rates need a sample from before the first request, and the first scrape comes several seconds after startup.
+    """
     try:
-        with urlopen(f"{observed_url(config)}/-/ready", timeout=READY_LIMIT_S) as answer:
-            return bool(answer.status == 200)
-    except (URLError, OSError):
+        with urlopen(f"{observed_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
+            targets = json.load(response)["data"]["activeTargets"]
+    except (OSError, ValueError):
         return False
+    return bool(targets) and all(target["health"] != "unknown" for target in targets)
 
 
 def grafana_command(url: str) -> str:
-    """The command that starts a Grafana with this project's dashboards for the Prometheus at `url`."""
-    grafana = Path(ops.__file__).resolve().parents[1] / "grafana"
+    """Return a command that runs Grafana with Aulario's dashboards for the Prometheus at `url`."""
     return (
         f"docker run --rm --network host -e GF_SERVER_HTTP_ADDR={HOST} -e PROMETHEUS_URL={url} "
         f"-e PROMETHEUS_INTERVAL={INTERVAL_S}s "
-        f"-v {grafana}:/etc/aulario:ro -e GF_PATHS_PROVISIONING=/etc/aulario/provisioning {GRAFANA_IMAGE}"
+        f"-v {GRAFANA_DIRECTORY}:/etc/aulario:ro -e GF_PATHS_PROVISIONING=/etc/aulario/provisioning {GRAFANA_IMAGE}"
     )
 
 
 def program_path() -> str:
-    """The Prometheus of this host. Raises Stopped if there is none."""
+    """Return the path of the `prometheus` executable. Raise Stopped if it is not installed."""
     path = shutil.which(PROGRAM)
     if path is None:
         raise Stopped("there is no `prometheus` on this host: apt-get install prometheus", UNREACHABLE)
@@ -73,7 +76,7 @@ def program_path() -> str:
 
 
 def _check_port(port: int) -> None:
-    """Raises Stopped if the port is taken. Prometheus itself would report that among many other lines."""
+    """Raise Stopped if the port is in use. Prometheus would bury that error among its log lines."""
     try:
         socket.create_server((HOST, port)).close()
     except OSError as error:
@@ -82,26 +85,27 @@ def _check_port(port: int) -> None:
 
 
 def write_configuration(directory: Path, clusters: Sequence[ClusterConfig], interval_s: int) -> Path:
-    """Write the configuration for these clusters into the first one's directory. Gives the path of `prometheus.yml`."""
-    place = directory / "prometheus"
-    place.mkdir(parents=True, exist_ok=True)
-    write_whole(place / RECORDING_FILE, recording_yml(interval_s))
-    write_whole(place / ALERTS_FILE, alerts_yml(interval_s))
-    write_whole(place / "prometheus.yml", prometheus_yml(clusters, interval_s))
-    return place / "prometheus.yml"
+    """Write the configuration and rules to `directory`/prometheus, and return the path of `prometheus.yml`."""
+    target = directory / "prometheus"
+    target.mkdir(parents=True, exist_ok=True)
+    for name in RULE_FILES:
+        write_whole(target / name, rules_yml(name, interval_s))
+    write_whole(target / "prometheus.yml", prometheus_yml(clusters, interval_s))
+    return target / "prometheus.yml"
 
 
 @click.command()
 @directory_option
-@click.option("--interval-s", type=click.IntRange(1, 60), default=INTERVAL_S, show_default=True, help="Of the scrapes.")
-@click.option("--chat", is_flag=True, help="Watch the messenger beside the rooms, too.")
-@click.option("--write-only", is_flag=True, help="Write the configuration, say where, and run nothing.")
+@click.option("--interval-s", type=click.IntRange(1, 60), default=INTERVAL_S, show_default=True,
+              help="Scrape interval in seconds.")  # fmt: skip
+@click.option("--chat", is_flag=True, help="Also monitor the cluster's messenger.")
+@click.option("--write-only", is_flag=True, help="Write the configuration, print its path and exit.")
 @parent_option
 def prometheus(directory: Path, interval_s: int, chat: bool, write_only: bool, parent: int | None) -> None:
-    """Run Prometheus over a cluster: its processes as targets, its recording rules and alerts.
+    """Run Prometheus with a cluster's processes as targets, and Aulario's rules and alerts.
 
-    It listens on 127.0.0.1 alone, on the last port of a cluster with a base port, otherwise on 9690.
-    Configuration and data lie in the cluster's directory, below prometheus/.
+    It listens only on 127.0.0.1: on port 9690, or on the last port of the range if the cluster has a
+    base port. Its configuration and data are stored under prometheus/ in the cluster's directory.
 
     \b
     Examples:

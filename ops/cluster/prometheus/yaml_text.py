@@ -1,4 +1,4 @@
-"""YAML as Prometheus, Alertmanager and Grafana read it: block style, every text in double quotes as in JSON."""
+"""A minimal YAML writer: block style, with strings quoted as in JSON."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ Value: TypeAlias = "str | int | float | bool | Sequence[Value] | Mapping[str, Va
 
 
 def render(value: Mapping[str, Value]) -> str:
-    """The document, with a newline at its end."""
+    """Return `value` as a YAML document that ends with a newline."""
     return "".join(f"{line}\n" for line in _block(value))
 
 
 def _block(value: Value) -> Iterator[str]:
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _under(f"{key}:", item)
+            yield from _entry(f"{key}:", item)
     elif isinstance(value, Sequence) and not isinstance(value, str):
         for item in value:
             first, *rest = _block(item)
@@ -27,7 +27,7 @@ def _block(value: Value) -> Iterator[str]:
         yield json.dumps(value, ensure_ascii=False)
 
 
-def _under(key: str, item: Value) -> Iterator[str]:
+def _entry(key: str, item: Value) -> Iterator[str]:
     if isinstance(item, str | int | float) or not item:
         yield f"{key} {json.dumps(item, ensure_ascii=False)}"
     else:

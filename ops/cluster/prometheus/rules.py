@@ -1,0 +1,41 @@
+"""Read the rule files in grafana/prometheus and adapt them to a scrape interval."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final
+
+import ops
+
+GRAFANA_DIRECTORY: Final = Path(ops.__file__).resolve().parents[1] / "grafana"
+"""Dashboards, provisioning files and rules. The directory is next to `ops` both in a checkout and in a wheel."""
+
+RULE_FILES: Final = ("recording.yml", "alerts.yml")
+
+SCRAPES_MIN: Final = 4
+"""Scrapes that every range must span: a rate needs two, and some may fail or be late."""
+
+_RULE_START: Final = re.compile(r"^(?= *- (?:alert|record): )", re.MULTILINE)
+_RANGE: Final = re.compile(r"(?<=\[)[0-9]+[smh](?=\])")
+_FOR: Final = re.compile(r"(?<= for: )[0-9]+[smh]$", re.MULTILINE)
+_UNITS_S: Final = {"s": 1, "m": 60, "h": 3_600}
+
+
+def rules_yml(name: str, interval_s: int) -> str:
+    """Return one of `RULE_FILES`, with every range widened to at least `SCRAPES_MIN` scrapes."""
+    text = (GRAFANA_DIRECTORY / "prometheus" / name).read_text(encoding="utf-8")
+    return "".join(_widen(rule, SCRAPES_MIN * interval_s) for rule in _RULE_START.split(text))
+
+
+def _widen(rule: str, range_min_s: int) -> str:
+    """Widen the short ranges of one rule, and extend its `for` by as much: a single event stays in range longer."""
+    added_s = max((range_min_s - _seconds(duration) for duration in _RANGE.findall(rule)), default=0)
+    if added_s <= 0:
+        return rule
+    rule = _RANGE.sub(lambda match: f"{max(_seconds(match[0]), range_min_s)}s", rule)
+    return _FOR.sub(lambda match: f"{_seconds(match[0]) + added_s}s", rule)
+
+
+def _seconds(duration: str) -> int:
+    return int(duration[:-1]) * _UNITS_S[duration[-1]]

@@ -1,0 +1,149 @@
+"""Panel queries over histories that would take too long to produce live, evaluated by promtool."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+
+import pytest
+
+from tests.observability.dashboard import DAY_S, find_panel
+from tests.observability.queries import GRAFANA, interpolate
+from tests.waiting import WITHIN_S
+
+pytestmark = pytest.mark.skipif(shutil.which("promtool") is None, reason="not installed: apt-get install prometheus")
+
+
+def series(metric, instance, values, **labels):
+    labels = {"cluster": "c", "instance": instance, "job": f"aulario-{instance.partition('-')[0]}", **labels}
+    return {"series": metric + selector(labels), "values": values}
+
+
+def selector(labels):
+    return "{" + ", ".join(f'{name}="{value}"' for name, value in labels.items()) + "}"
+
+
+def shows(panel, at_s, *samples, ref=0, range_s=1_800, step_s=60):
+    """Expect `samples` from a query of "board: title". Each is a value, or a value and labels besides the cluster."""
+    expr = interpolate(find_panel(*panel.split(": "))["targets"][ref]["expr"], range_s, step_s)
+    pairs = [sample if isinstance(sample, tuple) else (sample, {}) for sample in samples]
+    expected = [{"labels": selector({"cluster": "c", **labels}), "value": value} for value, labels in pairs]
+    return {"expr": f"({expr}) + 0", "eval_time": f"{at_s}s", "exp_samples": expected}
+
+
+@pytest.fixture
+def check(tmp_path):
+    def run(interval, inputs, expectations, *, rules=False):
+        document = {
+            "rule_files": [str(GRAFANA / "prometheus/recording.yml")] if rules else [],
+            "evaluation_interval": interval,
+            "tests": [{"interval": interval, "input_series": inputs, "promql_expr_test": expectations}],
+        }
+        (tmp_path / "test.yml").write_text(json.dumps(document))
+        command = ["promtool", "test", "rules", "test.yml"]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+    return run
+
+
+def failover(instance, epoch, at_s, detect_s, promote_s, samples):
+    labels = {"epoch": epoch, "primary": "b"}
+    return [
+        series("rsm_recent_failover_timestamp_seconds", instance, samples.format(at_s), **labels),
+        series("rsm_recent_failover_seconds", instance, samples.format(detect_s), phase="detect", **labels),
+        series("rsm_recent_failover_seconds", instance, samples.format(promote_s), phase="promote", **labels),
+    ]
+
+
+def test_two_close_failovers_keep_their_own_durations_for_fifteen_days(check):
+    first, second = ({"epoch": epoch, "primary": "b"} for epoch in (9, 11))
+    inputs = [
+        *failover("server-b", 9, 3_000, 4, 0.5, "_ {} stale"),  # scraped once before it restarted
+        *failover("server-a", 9, 3_000, 4, 0.25, "_ {}+0x23 stale"),
+        *failover("server-a", 11, 3_240, 0.5, 0.125, "_ {}+0x23 stale"),
+        series("up", "server-a", "1+0x400"),
+    ]
+    check("1h", inputs, [
+        *(
+            shows("cluster: Failovers", at_s, (4.5, first), (0.625, second), ref=1, range_s=15 * DAY_S)
+            for at_s in (3_600, 7 * DAY_S + 777, 15 * DAY_S)
+        ),
+        shows("cluster: Failovers", 7_200, ref=1),  # still exported, but not in the last 30 minutes
+        shows("cluster: Last failover took", 14 * DAY_S, (0.625, second)),
+        shows("cluster: Last failover was", 14 * DAY_S, 3_240_000),
+        shows("cluster: Failovers, 24 h", DAY_S, 2),
+        shows("cluster: Failovers, 24 h", DAY_S + 3_600, 0),
+    ])  # fmt: skip
+
+
+def server(name, role, up="1+0x5", lag=0, **gauges):
+    return [
+        series("up", f"server-{name}", up),
+        series("rsm_role", f"server-{name}", "1+0x5", role=role),
+        series("rsm_replication_lag_seconds", f"server-{name}", f"{lag}+0x5"),
+        *(series(f"rsm_{gauge}", f"server-{name}", f"{value}+0x5") for gauge, value in gauges.items()),
+    ]
+
+
+BACKUPS = {
+    "three servers": (2, server("a", "primary", in_sync=3), server("b", "backup"), server("c", "backup")),
+    "one of three lags": (1, server("a", "primary", in_sync=3), server("b", "backup"), server("c", "backup", lag=3)),
+    "cut off and dropped": (0, server("a", "primary", in_sync=1), server("b", "backup", in_sync=2)),
+    "dead but not dropped": (0, server("a", "primary", in_sync=2), server("b", "backup", up="1 0+0x4")),
+    "no primary": (0, server("a", "primary", up="1 0+0x4", in_sync=2), server("b", "backup")),
+    "engine": (1, server("a", "primary", engine_up=1), server("b", "backup", engine_up=1)),
+    "engine out of reach": (0, server("a", "primary", engine_up=1), server("b", "backup", engine_up=0)),
+}
+
+
+@pytest.mark.parametrize("case", BACKUPS)
+def test_only_backups_that_can_take_over_are_up_to_date(check, case):
+    expected, *servers = BACKUPS[case]
+    inputs = [each for one in servers for each in one]
+    check("5s", inputs, [shows("cluster: Up-to-date backups", 20, expected)], rules=True)
+
+
+def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
+    gauges = {
+        "server-a": ("rsm_epoch", "chat_screens", "chat_groups"), "binder": ("chat_lock_services",),
+        "store-1": ("chat_messages",), "faculty-1": ("aulario_inflight",),
+    }  # fmt: skip
+    inputs = [series("up", instance, "1 1 _ 0+0x5") for instance in gauges]
+    inputs += [series(metric, instance, "1 1") for instance, metrics in gauges.items() for metric in metrics]
+    titles = ("cluster: Epoch", "allocation: In progress", *(
+        f"messages: {title}" for title in ("Lock services", "Clients", "Groups", "Messages")
+    ))  # fmt: skip
+    expectations = [each for title in titles for each in (shows(title, 5, 1), shows(title, 30))]
+    check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30), shows("cluster: Firing alerts", 30)])
+
+
+def test_every_event_is_counted_in_exactly_one_step(check):
+    """The first sample is already 1; scrapes fail around the second event; the process restarts before the third."""
+    inputs = [
+        series("process_start_time_seconds", "server-a", "_ 9 9 9 stale _ 9 9 9 stale 95 95 95"),
+        series("rsm_failovers_total", "server-a", "_ 1 1 1 stale _ 2 2 2 stale 1 1 1", kind="switchover"),
+        series("rsm_failovers_total", "server-a", "_ 0 1 2 stale _ 3 3 3 stale 0 0 0", kind="failover"),
+    ]
+    counts = (1, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0)
+    check("10s", inputs, [
+        shows("cluster: Planned switchovers", 10 * index + 3, count, step_s=10) for index, count in enumerate(counts, 1)
+    ])  # fmt: skip
+
+
+def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
+    a, b = ({"instance": f"server-{name}"} for name in "ab")
+    inputs = [
+        series("up", "server-a", "1+0x9 0 1+0x20"),
+        series("rsm_replication_lag_seconds", "server-a", "0+0x9 7 0+0x20"),
+        series("rsm_state_diverged", "server-a", "0+0x9 1 0+0x20"),
+        series("rsm_state_comparisons_total", "server-a", "0+1x31"),
+        series("rsm_state_comparisons_total", "server-b", "0+0x31"),
+    ]
+    check("1m", inputs, [
+        shows("cluster: Servers", 1_800, (-1, a), step_s=1_800),
+        shows("cluster: Lag in time", 1_800, (7, a), step_s=1_800),
+        shows("cluster: State digests", 1_800, (2, a), (0, b), step_s=1_800),
+        shows("cluster: State digests", 1_800, (1, a), (0, b)),
+    ])  # fmt: skip
