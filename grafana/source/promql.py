@@ -45,11 +45,11 @@ def while_up(expr: str, matchers: str) -> str:
 def events(metric: str, matchers: str = CLUSTER, window: str = "$__interval", window_s: str = STEP_S) -> str:
     """Count the increments of a counter in `window`, which lasts `window_s` seconds, as a whole number.
 
-    grafana/prometheus/alerts.yml explains the three alternatives, and why increase() alone is not enough. A step can
-    be as short as one scrape, so last_over_time() bridges failed scrapes.
+    grafana/prometheus/alerts.yml explains the three alternatives, and why increase() alone is not enough. Here,
+    last_over_time() also bridges failed scrapes and finds the last sample of a process that stopped within the step.
     """
     counter, start_time = f"{metric}{{{matchers}}}", f"process_start_time_seconds{{{CLUSTER}}}"
-    count, started = (f"last_over_time({each}[5m])" for each in (counter, start_time))
+    count, started = (f"last_over_time({each}{WINDOW})" for each in (counter, start_time))
     count_before, started_before = (f"last_over_time({each}[5m] offset {window})" for each in (counter, start_time))
     return (
         f"{count} - {count_before} and on (cluster, instance) {started} == {started_before}"
