@@ -1,4 +1,4 @@
-"""What Prometheus is told of a manager's hub; all of it is zero in a server that does not lead."""
+"""Prometheus metrics of the messenger's hub. Only the primary has connected clients."""
 
 from __future__ import annotations
 
@@ -15,28 +15,27 @@ from nodes.process.loop import read_clock
 
 
 class HubMetrics(Collector):
-    """Reads the hub whenever it is asked."""
+    """Read the hub's counters at each scrape."""
 
     def __init__(self, hub: Hub[Any]) -> None:
         self._hub = hub
         self._publishing = Histogram(LEG_BOUNDS_US)
         hub.on_sent = self._on_sent
 
-    def _on_sent(self, asked_us: int) -> None:
-        self._publishing.observe(read_clock().boot_us - asked_us)
+    def _on_sent(self, received_us: int) -> None:
+        self._publishing.observe(read_clock().boot_us - received_us)
 
     def collect(self) -> Iterator[Metric]:
-        """For Prometheus."""
         hub = self._hub
-        yield GaugeMetricFamily("chat_groups", "Groups, each with a topic.", len(hub.topics))
-        yield GaugeMetricFamily("chat_screens", "Users and censors who are connected.", len(hub.screens))
+        yield GaugeMetricFamily("chat_groups", "Chat groups.", len(hub.topics))
+        yield GaugeMetricFamily("chat_screens", "Connected users and censors.", len(hub.screens))
         subscriptions = sum(map(len, list(hub.topics.values())))
-        yield GaugeMetricFamily("chat_subscriptions", "Subscriptions of screens to topics.", subscriptions)
+        yield GaugeMetricFamily("chat_subscriptions", "Subscriptions of clients to groups.", subscriptions)
         yield CounterMetricFamily("chat_published", "Messages, adverts and notices.", hub.published)
         yield HistogramMetricFamily(
-            "chat_publish_seconds", "From a message's arrival until it was sent to every screen.",
+            "chat_publish_seconds", "From a message's arrival until it was sent to every subscriber.",
             buckets=self._publishing.buckets(), sum_value=self._publishing.sum,
         )  # fmt: skip
-        yield CounterMetricFamily("chat_delivered", "Events sent to a screen.", hub.delivered)
-        yield CounterMetricFamily("chat_missed", "Events that a screen missed because it did not read.", hub.missed)
-        yield CounterMetricFamily("chat_lost", "Screens that fell silent without signing out.", hub.lost)
+        yield CounterMetricFamily("chat_delivered", "Events sent to clients.", hub.delivered)
+        yield CounterMetricFamily("chat_missed", "Events dropped because a client read too slowly.", hub.missed)
+        yield CounterMetricFamily("chat_lost", "Clients that timed out without signing out.", hub.lost)

@@ -1,4 +1,4 @@
-"""The state and the figures of a process, over HTTP on a port of its own.
+"""Serve a process's status, health checks and metrics over HTTP.
 
     /metrics      Prometheus text, from an explicit registry
     /livez        200 while the process runs its loop
@@ -7,10 +7,10 @@
     /primary      200 if this node is the active server, else 503 (for load balancers)
     /backup?lag=  200 if it is a backup at most `lag` events behind (default: any), else 503
 
-and JSON documents of an application, each with an ETag.
+An application can add JSON documents, which are served with an ETag.
 
-Threads answer, so a scrape never waits for the loop and the loop never for a scrape. Any method besides GET and HEAD
-gets 405. Anybody may connect, so connections, and the size and time of a request, are bounded (A20).
+Requests are handled in threads, so scrapes and the event loop never wait for each other. Methods other than GET and
+HEAD get 405. There is no authentication, so the number of connections and a request's size and time are limited (A20).
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ from nodes.process.errors import BindFailed
 from nodes.process.version import version
 
 CONNECTIONS_MAX = 16
-"""One more is closed unanswered."""
+"""Further connections are closed without a response."""
 
 REQUEST_TIMEOUT_S = 2.0
-"""A request must be complete within this time, and an answer must be taken."""
+"""Time limit for receiving a request, and again for sending the response."""
 
 REQUEST_BYTES_MAX = 8 << 10
-"""Request line and headers together."""
+"""Size limit for the request line and headers together."""
 
 QUERY_FIELDS_MAX = 8
 
@@ -69,7 +69,7 @@ def _no_backup(_lag_events: int | None) -> bool:
 
 
 def registry_of(*collectors: Collector) -> CollectorRegistry:
-    """A registry of one process: its own metrics, and its memory, CPU time and open files as the host sees them."""
+    """Return a registry with `collectors` and the standard process metrics (memory, CPU time, open files)."""
     registry = CollectorRegistry()
     ProcessCollector(registry=registry)
     for collector in collectors:
@@ -78,13 +78,16 @@ def registry_of(*collectors: Collector) -> CollectorRegistry:
 
 
 class Exporter:
-    """Serves one process's endpoints from construction until `close`.
+    """Serve one process's HTTP endpoints from construction until `close`.
 
-    status   the object of /status; called from the exporter's thread, so it must only read
-    ready    /readyz; live: /livez; primary: /primary
-    backup   given the allowed lag in events (None: any), whether this node is a backup that close
-    documents  what the application adds, by path; called as `status` is
-    Raises BindFailed. `port` 0 takes a free one; `url` says which.
+    The callbacks run in the exporter's threads, so they must only read:
+
+    status                returns the JSON object of /status
+    ready, live, primary  decide /readyz, /livez and /primary
+    backup                returns whether this node is a backup within the given lag in events (None: any lag)
+    documents             return the application's JSON documents, by path
+
+    With `port` 0 a free port is chosen; see `url`. Raises BindFailed if the port cannot be bound.
     """
 
     def __init__(
@@ -109,7 +112,7 @@ class Exporter:
         self._primary = primary
         self._backup = backup
         try:
-            self._server = _Server((host, port), _handler_of(self))
+            self._server = _ExporterServer((host, port), _handler_of(self))
         except OSError as error:
             raise BindFailed(f"cannot serve HTTP on {host}:{port}: {error.strerror or error}") from None
         self.url = f"http://{host}:{self._server.server_address[1]}"
@@ -117,13 +120,13 @@ class Exporter:
         self._thread.start()
 
     def close(self) -> None:
-        """Stop serving and give the port back; idempotent."""
+        """Stop serving and release the port. Safe to call more than once."""
         self._server.stop()
         self._thread.join(REQUEST_TIMEOUT_S)
         self._server.server_close()
 
     def answer(self, target: str) -> Answer:
-        """Status, content type and body for `target`; for HEAD the body is left out."""
+        """Return the status, content type and body for a request target (path and query)."""
         try:
             parts = urlsplit(target)
             query = parse_qs(parts.query, max_num_fields=QUERY_FIELDS_MAX)
@@ -133,14 +136,14 @@ class Exporter:
             case "/metrics":
                 return HTTPStatus.OK, CONTENT_TYPE_LATEST, generate_latest(self._registry)
             case "/status":
-                told = {**self._status(), "version": self._version}
-                return HTTPStatus.OK, JSON, json.dumps(told, ensure_ascii=False, default=str).encode()
+                status = {**self._status(), "version": self._version}
+                return HTTPStatus.OK, JSON, json.dumps(status, ensure_ascii=False, default=str).encode()
             case "/livez":
-                return _verdict(self._live())
+                return _check_result(self._live())
             case "/readyz":
-                return _verdict(self._ready())
+                return _check_result(self._ready())
             case "/primary":
-                return _verdict(self._primary())
+                return _check_result(self._primary())
             case "/backup":
                 return self._answer_backup(query["lag"][-1] if "lag" in query else None)
         if parts.path in self.documents:
@@ -149,18 +152,18 @@ class Exporter:
 
     def _answer_backup(self, lag: str | None) -> Answer:
         if lag is not None and not (lag.isascii() and lag.isdigit() and len(lag) <= 18):
-            return HTTPStatus.BAD_REQUEST, TEXT, b"lag is a number of events\n"
-        return _verdict(self._backup(None if lag is None else int(lag)))
+            return HTTPStatus.BAD_REQUEST, TEXT, b"lag must be a whole number of events\n"
+        return _check_result(self._backup(None if lag is None else int(lag)))
 
 
-def _verdict(holds: bool) -> Answer:
-    if holds:
+def _check_result(passed: bool) -> Answer:
+    if passed:
         return HTTPStatus.OK, TEXT, b"ok\n"
     return HTTPStatus.SERVICE_UNAVAILABLE, TEXT, b"no\n"
 
 
-class _Request(io.RawIOBase):
-    """The bytes of one request. Reading raises TimeoutError once its time is over, and ends after REQUEST_BYTES_MAX."""
+class _LimitedRequest(io.RawIOBase):
+    """Read one request: raise TimeoutError after REQUEST_TIMEOUT_S, and report EOF after REQUEST_BYTES_MAX."""
 
     def __init__(self, connection: tcp_socket) -> None:
         self._connection = connection
@@ -169,7 +172,7 @@ class _Request(io.RawIOBase):
 
     @property
     def is_too_long(self) -> bool:
-        """Whether there may be more than is read."""
+        """Whether the size limit was reached, so the request may be truncated."""
         return self._bytes_left == 0
 
     def readable(self) -> bool:
@@ -180,7 +183,7 @@ class _Request(io.RawIOBase):
             return 0
         left_s = self._deadline_s - time.monotonic()
         if left_s <= 0:
-            raise TimeoutError("the request is not complete in time")
+            raise TimeoutError("timed out reading the request")
         self._connection.settimeout(left_s)
         count = self._connection.recv_into(memoryview(buffer)[: self._bytes_left])
         self._bytes_left -= count
@@ -189,7 +192,7 @@ class _Request(io.RawIOBase):
 
 def _handler_of(exporter: Exporter) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
-        """One request, one answer, then the connection ends."""
+        """Handle one request per connection."""
 
         server_version = "aulario"
         sys_version = ""
@@ -197,35 +200,35 @@ def _handler_of(exporter: Exporter) -> type[BaseHTTPRequestHandler]:
         def setup(self) -> None:
             super().setup()
             self.rfile.close()
-            self._request = _Request(self.connection)
+            self._request = _LimitedRequest(self.connection)
             self.rfile = io.BufferedReader(self._request)
 
         def parse_request(self) -> bool:
             is_read = super().parse_request()
             self.connection.settimeout(REQUEST_TIMEOUT_S)
             if is_read and self._request.is_too_long:
-                self.request_version = self.protocol_version  # what was cut off may have no version
+                self.request_version = self.protocol_version  # a truncated request line may lack the version
                 self.send_error(HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE)
                 return False
             if is_read and self.command not in METHODS:
-                self._say(HTTPStatus.METHOD_NOT_ALLOWED, TEXT, _NOT_ALLOWED, {"Allow": ", ".join(METHODS)})
+                self._respond(HTTPStatus.METHOD_NOT_ALLOWED, TEXT, _NOT_ALLOWED, {"Allow": ", ".join(METHODS)})
                 return False
             return is_read
 
         def do_GET(self) -> None:
             status, content_type, body = exporter.answer(self.path)
             if urlsplit(self.path).path not in exporter.documents:
-                self._say(status, content_type, body)
+                self._respond(status, content_type, body)
                 return
             tag = f'"{sha256(body).hexdigest()}"'
             if self.headers.get("If-None-Match") == tag:
                 status, body = HTTPStatus.NOT_MODIFIED, b""
-            self._say(status, content_type, body, {"ETag": tag})
+            self._respond(status, content_type, body, {"ETag": tag})
 
         def do_HEAD(self) -> None:
             self.do_GET()
 
-        def _say(
+        def _respond(
             self, status: HTTPStatus, content_type: str, body: bytes, headers: Mapping[str, str] = MappingProxyType({})
         ) -> None:
             self.send_response(status)
@@ -238,13 +241,13 @@ def _handler_of(exporter: Exporter) -> type[BaseHTTPRequestHandler]:
                 self.wfile.write(body)
 
         def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - http.server's own name
-            """Nothing: there may be a scrape every second."""
+            """Suppress the access log: there may be a scrape every second."""
 
     return Handler
 
 
-class _Server(ThreadingHTTPServer):
-    """A thread for each connection, up to CONNECTIONS_MAX."""
+class _ExporterServer(ThreadingHTTPServer):
+    """An HTTP server with one thread per connection, up to CONNECTIONS_MAX."""
 
     request_queue_size = 64
 
@@ -265,13 +268,13 @@ class _Server(ThreadingHTTPServer):
             self.handle_request()
 
     def stop(self) -> None:
-        """End `serve`, which runs in another thread and waits for a connection."""
+        """Make `serve` return, waking it if it is waiting for a connection in another thread."""
         self._is_closing = True
         with suppress(OSError):
             self.socket.shutdown(SHUT_RDWR)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """Answer one connection, unless there are too many."""
+        """Handle one connection, or close it if there are too many."""
         if not self._slots.acquire(blocking=False):
             self.shutdown_request(request)
             return
@@ -281,6 +284,6 @@ class _Server(ThreadingHTTPServer):
             self._slots.release()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Say on stderr what went wrong, unless the client has gone."""
+        """Print the exception to stderr, unless the client just disconnected."""
         if not isinstance(sys.exception(), OSError):
             super().handle_error(request, client_address)

@@ -1,4 +1,4 @@
-"""Histograms with classic buckets. Counting a value takes one search and two additions."""
+"""Prometheus histograms with fixed buckets. An observation costs one binary search and two additions."""
 
 from __future__ import annotations
 
@@ -10,27 +10,29 @@ LEG_BOUNDS_US: Final = (
     500, 1_000, 2_000, 3_000, 5_000, 7_500, 10_000, 15_000, 25_000, 50_000, 100_000,
     250_000, 500_000, 750_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000,
 )  # fmt: skip
-"""A leg of a transaction: a few milliseconds, up to the second that a failover takes, up to `answer_ms`."""
+"""Buckets for one leg of a transaction: normally milliseconds, about a second in a failover, at most `answer_ms`."""
 
 DISK_BOUNDS_US: Final = (
     100, 200, 300, 400, 500, 750, 1_000, 1_500, 2_000, 3_000, 5_000, 7_500, 10_000,
     20_000, 50_000, 100_000, 300_000, 1_000_000, 5_000_000,
 )  # fmt: skip
-"""A durable write, here or on both nodes: half a millisecond on a good disk; at `stall_ms` a node counts as dead."""
+"""Buckets for a log write or commit: half a millisecond on a good disk; at `stall_ms` a node counts as dead."""
 
 FAILOVER_BOUNDS_US: Final = (
     1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 300_000, 400_000, 500_000, 600_000,
     700_000, 800_000, 1_000_000, 1_500_000, 2_000_000, 3_000_000, 5_000_000, 10_000_000,
 )  # fmt: skip
-"""A phase of a failover: detecting takes `grace_ms`, promoting some fsyncs, the first answer a retry."""
+"""Buckets for one phase of a failover: detection takes about `grace_ms`, promotion a few fsyncs."""
 
 BATCH_BOUNDS: Final = (1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096)
-"""Events of one batch, up to es.limits.BATCH_ENTRIES_MAX."""
+"""Buckets for the number of events in a batch, up to es.limits.BATCH_ENTRIES_MAX."""
 
 
 class Histogram:
-    """Counts whole numbers in buckets. `bounds` ascend. Shown values are counted ones divided by `per_unit`: 1 000 000
-    if microseconds are shown as seconds."""
+    """Count integers in buckets with ascending upper `bounds`.
+
+    Exported values are divided by `per_unit`; the default converts microseconds to seconds.
+    """
 
     __slots__ = ("_bounds", "_counts", "_per_unit", "_sum")
 
@@ -41,12 +43,12 @@ class Histogram:
         self._sum = 0
 
     def observe(self, value: int) -> None:
-        """Count one value. Call this from one thread only."""
+        """Record one value. Call this from one thread only."""
         self._counts[bisect_left(self._bounds, value)] += 1
         self._sum += value
 
     def buckets(self) -> list[tuple[str, float]]:
-        """Upper bounds, as shown, with the number of values up to each. The last bound is +Inf."""
+        """Return (upper bound, cumulative count) pairs in the exported unit. The last bound is +Inf."""
         total = 0
         buckets: list[tuple[str, float]] = []
         for bound, count in zip((*self._bounds, None), self._counts, strict=True):
@@ -56,5 +58,5 @@ class Histogram:
 
     @property
     def sum(self) -> float:
-        """The sum of all values, as shown."""
+        """The sum of all observations, in the exported unit."""
         return self._sum / self._per_unit

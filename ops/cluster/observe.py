@@ -1,9 +1,9 @@
-"""The `/status` of all processes of a cluster, in one object.
+"""Collect the `/status` of every process of a cluster into one cluster status.
 
-That object is both the ready line of `aulario up` and the answer of `aulario status`: `servers` in configured order,
-`witness` (or the `engine` that holds the log), `faculties`, and `parts` if there are any, each with its configuration
-and its present answer. A process that does not answer has `"alive": false`. If another process answers at its address,
-`"foreign"` names it.
+The cluster status is the JSON output of `aulario up` and `aulario status`. It has `servers` in configured order,
+`witness` (or the `engine` that holds the log), `faculties`, and a messenger's services as `parts`. Each entry combines
+a process's configuration and current status. A process that does not respond has `"alive": false`. If a different
+process responds at its address, `"foreign"` names that process.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ Plain = dict[str, Any]
 
 
 def fetch_status(url: str) -> Plain | None:
-    """The `/status` of one process, or None if it does not answer within a second."""
-    asked = f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n"
-    try:  # http.client would take longer to import than all processes to answer
+    """Return the `/status` of one process, or None if it does not respond within a second."""
+    request = f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n"
+    try:  # importing http.client would take longer than all the requests together
         with create_connection(http_address(url), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
-            connection.sendall(asked.encode())
+            connection.sendall(request.encode())
             status = json.loads(answer.read(STATUS_BYTES_MAX).partition(b"\r\n\r\n")[2])
     except (OSError, ValueError):
         return None
@@ -37,7 +37,7 @@ def fetch_status(url: str) -> Plain | None:
 
 
 def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[str, str]:
-    """HTTP endpoint by name of every process, the servers first. A standby runs only in place of another process."""
+    """Return each process's HTTP URL by name, servers first. A standby runs only in place of a failed process."""
     names = {f"server-{server.name}": server.http for server in config.servers}
     if config.engine is None:
         names["witness"] = config.witness.http
@@ -46,7 +46,7 @@ def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[
 
 
 def observe(config: ClusterConfig) -> Plain:
-    """Ask every process at once and put the answers together."""
+    """Query all processes concurrently and return the cluster status."""
     names = process_names(config, with_standby=True)
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
         answers = dict(zip(names, pool.map(fetch_status, names.values()), strict=True))
@@ -54,14 +54,16 @@ def observe(config: ClusterConfig) -> Plain:
 
 
 def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plain:
-    """The object described above, from the answers by process name. An answer does not count if another process, or
-    another cluster, uses the port."""
+    """Build the cluster status from each process's `/status`, keyed by process name.
 
-    def told(process: str, keys: tuple[str, ...], **identity: object) -> Plain:
+    A response from a different process or cluster than configured for that port is reported as `foreign`.
+    """
+
+    def state(process: str, keys: tuple[str, ...], **identity: object) -> Plain:
         answer = answers[process]
         foreign = None
         if answer is not None and not ({"cluster_id": config.cluster_id} | identity).items() <= answer.items():
-            foreign, answer = _who(answer), None
+            foreign, answer = _describe_process(answer), None
         own = {key: None if answer is None else answer.get(key) for key in (*keys, "key", "version")}
         return {"alive": answer is not None, "foreign": foreign, **own}
 
@@ -70,7 +72,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
         "servers": [
             {
                 "name": server.name,
-                **told(f"server-{server.name}", _SERVER_KEYS, kind="server", name=server.name),
+                **state(f"server-{server.name}", _SERVER_KEYS, kind="server", name=server.name),
                 "requests": server.requests,
                 "heartbeats": server.heartbeats,
                 "data": str(server.data),
@@ -79,7 +81,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             for server in config.servers
         ],
         **({"witness": {
-            **told("witness", _WITNESS_KEYS, kind="witness"),
+            **state("witness", _WITNESS_KEYS, kind="witness"),
             "data": str(config.witness.data),
             "endpoint": config.witness.endpoint,
             "http": config.witness.http,
@@ -88,7 +90,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             {
                 "id": faculty.id,
                 "name": faculty.name,
-                **told(f"faculty-{faculty.id}", _FACULTY_KEYS, kind="faculty", id=faculty.id),
+                **state(f"faculty-{faculty.id}", _FACULTY_KEYS, kind="faculty", id=faculty.id),
                 "pattern": faculty.pattern,
                 "data": str(faculty.data),
                 "endpoint": faculty.endpoint,
@@ -96,33 +98,33 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             }
             for faculty in config.faculties
         ],
-        **({"parts": _parts([_part(part, told(part.name, ("pid",), kind="part", name=part.name))
+        **({"parts": _parts([_part(part, state(part.name, ("pid",), kind="part", name=part.name))
                              for part in config.parts])} if config.parts else {}),
     }  # fmt: skip
 
 
 def processes_in(observed: Mapping[str, Any]) -> list[Plain]:
-    """The entry of each process."""
+    """Return the entries of all processes in a cluster status."""
     witness = [observed["witness"]] if "witness" in observed else []
     return [*observed["servers"], *witness, *observed["faculties"], *observed.get("parts", ())]
 
 
 def _parts(parts: list[Plain]) -> list[Plain]:
-    """Of a part and its standby, only the one that runs."""
-    taken = {one["part"].partition("-")[0] for one in parts if one["standby"] and one["alive"]}
+    """Mark a stopped service as standby if its configured standby has replaced it."""
+    replaced = {part["part"].partition("-")[0] for part in parts if part["standby"] and part["alive"]}
     return [
-        {**one, "standby": one["standby"] or (not one["alive"] and one["part"].partition("-")[0] in taken)}
-        for one in parts
+        {**part, "standby": part["standby"] or (not part["alive"] and part["part"].partition("-")[0] in replaced)}
+        for part in parts
     ]
 
 
-def _part(part: PartConfig, told: Plain) -> Plain:
-    own = {"part": part.name, "standby": part.standby, **told}
+def _part(part: PartConfig, state: Plain) -> Plain:
+    own = {"part": part.name, "standby": part.standby, **state}
     return {**own, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
 
 
-def _who(answer: Plain) -> str:
-    """A short name for the process that answered."""
+def _describe_process(answer: Plain) -> str:
+    """Return a short description of the process that sent this `/status`."""
     kind, cluster_id = answer.get("kind"), answer.get("cluster_id")
     if kind not in ("server", "witness", "faculty", "part"):
         return "no process of Aulario"
@@ -137,20 +139,22 @@ _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 
 def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
-    """Which processes answer with another process id than expected, or None. A cluster in a copy of the directory has
-    the same names and ports."""
+    """Return a message that names the processes whose id differs from `pids`, or None if all match.
+
+    This detects a cluster started from a copy of the directory, which has the same names and ports.
+    """
     processes = processes_in(observed)
-    others = (one for one in processes if one["alive"] and one["pid"] != pids.get(label(one)))
-    said = (f"{label(one)}'s port is another's: process {one['pid']} answers at {one['http']}" for one in others)
-    return "; ".join(said) or None
+    others = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(label(entry)))
+    messages = (f"{label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}" for entry in others)
+    return "; ".join(messages) or None
 
 
 def unreadiness(observed: Plain) -> str | None:
-    """What a cluster still waits for. None if one server is active, all are in sync, and every faculty follows it."""
+    """Return why the cluster is not ready, or None if one server is active, all are in sync and faculties follow it."""
     processes = processes_in(observed)
-    astray = strangers(observed)
-    if astray:
-        return "; ".join(f"{name}'s port is another's: {who}" for name, who, _ in astray)
+    conflicts = strangers(observed)
+    if conflicts:
+        return "; ".join(f"{name}'s port is in use by {other}" for name, other, _ in conflicts)
     silent = [label(process) for process in processes if not (process["alive"] or process.get("standby"))]
     if silent:
         return f"no answer from {', '.join(silent)}"
@@ -166,20 +170,20 @@ def unreadiness(observed: Plain) -> str | None:
 
 
 def in_sync(observed: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
-    """The servers that could lead now. With an engine, the leader cannot know them: each server says it itself."""
+    """Return the servers that could be primary now. With an engine, each reports this itself; the primary cannot."""
     if "engine" in observed:
         return {server["name"] for server in observed["servers"] if server["ready"]}
     return set(leader["in_sync"])
 
 
 def strangers(observed: Plain) -> list[tuple[str, str, str]]:
-    """Each process whose address another one uses: its name, the other one, and the URL."""
+    """Return (name, description of the other process, URL) for each process whose address another process uses."""
     processes = processes_in(observed)
-    return [(label(one), one["foreign"], one["http"]) for one in processes if one["foreign"] is not None]
+    return [(label(entry), entry["foreign"], entry["http"]) for entry in processes if entry["foreign"] is not None]
 
 
 def label(process: Mapping[str, Any]) -> str:
-    """The name of a process in sentences and file names."""
+    """Return the name of a process as used in messages and file names."""
     if "part" in process:
         return str(process["part"])
     if "id" in process:

@@ -1,4 +1,4 @@
-"""`aulario up`: a whole cluster on this host, in the foreground."""
+"""`aulario up`: run a whole cluster on this host, in the foreground."""
 
 from __future__ import annotations
 
@@ -42,22 +42,23 @@ PAGES_WITHIN_S = 20.0
 @click.command()
 @directory_option
 @click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
-              help="How many servers a new cluster gets (default: 2).")  # fmt: skip
-@click.option("--base-port", type=int, help="Use the ports from here to 199 above instead of the usual ones.")
-@click.option("--security", type=click.Choice(SECURITY), help="How peers are known (default: as configured).")
+              help="Number of servers in a new cluster (default: 2).")  # fmt: skip
+@click.option("--base-port", type=int, help="Use the 200 ports that start here instead of the default ones.")
+@click.option("--security", type=click.Choice(SECURITY), help="How peers authenticate (default: as configured).")
 @click.option("--faculties", type=click.IntRange(0), help="How many faculties to run (default: as configured, 10).")
 @click.option("--pattern", type=click.Choice((*PATTERNS, BOTH)),
-              help="For every faculty (default: as configured, async). both: odd ids async, even ids lbb.")  # fmt: skip
-@click.option("--profile", type=click.Choice(list(PROFILES)), help="Timings: slow suits machines that pause.")
-@click.option("--apart", is_flag=True, help="Run every faculty as a process of its own.")
-@click.option("--restart", is_flag=True, help="Bring back a process that died.")
-@click.option("--observe", is_flag=True, help="Run a Prometheus beside it; it ends with the cluster.")
-@click.option("--engine", is_flag=True, help="Try a NATS server that holds the log, instead of a witness.")
-@click.option("--no-web", is_flag=True, help="Serve no pages.")
-@click.option("--chat/--no-chat", default=None, help="Run messages for groups beside it: see aulario chat.")
-@click.option("--guests", is_flag=True, help="With --chat: make four people to try it with.")
+              help="Messaging pattern (default: as configured, async). "
+                   "both: async for odd faculty ids, lbb for even ones.")  # fmt: skip
+@click.option("--profile", type=click.Choice(list(PROFILES)), help="Timeouts; use slow on machines that pause.")
+@click.option("--apart", is_flag=True, help="Run each faculty in a separate process.")
+@click.option("--restart", is_flag=True, help="Restart processes that die.")
+@click.option("--observe", is_flag=True, help="Also run Prometheus; it stops with the cluster.")
+@click.option("--engine", is_flag=True, help="Keep the log in a local NATS server instead of using a witness.")
+@click.option("--no-web", is_flag=True, help="Do not start the web interface.")
+@click.option("--chat/--no-chat", default=None, help="Also run the group messenger; see aulario chat.")
+@click.option("--guests", is_flag=True, help="With --chat: create four sample users.")
 @click.option("--rooms", "file", type=FILE_THERE, metavar="FILE",
-              help="Begin with the rooms of a CSV file or spreadsheet, not with sample rooms.")  # fmt: skip
+              help="Load rooms from a CSV file or spreadsheet instead of the sample rooms.")  # fmt: skip
 @room_list_options
 @parent_option
 @output_option(TABLE, JSON)
@@ -81,22 +82,22 @@ def up(
     output: str,
     **reading: Any,
 ) -> None:
-    """Run servers, witness and faculties as separate processes, until Ctrl-C. The faculties share one.
+    """Run servers, witness and faculties as separate processes, until Ctrl-C. All faculties share one.
 
-    When all are ready one line says where they are, and the last one is an address that opens the
-    rooms in a browser on this host. Run again on the same directory it continues from the state that is
-    there, with the options of the first start unless others are given: ports, security, faculties, patterns,
-    timings, rooms and messages. --apart, --restart, --observe and --no-web hold for one start.
+    When the cluster is ready, its addresses are printed, followed by a link to the web interface. Running
+    the command again on the same directory resumes from the stored state. Ports, security, faculties,
+    patterns, timings, rooms and the messenger are remembered from the first start unless given again;
+    --apart, --restart, --observe and --no-web apply to one run only.
 
-    Stopped with Ctrl-C or SIGTERM once it was ready it ends with exit code 0, before with 130; if every
-    process has ended, with the code of the last one.
+    After Ctrl-C or SIGTERM the exit code is 0, or 130 if the cluster was not ready yet. If all processes
+    exit, it is the exit code of the last one.
 
-    A server or a faculty whose own data keep it from running (a damaged log, an old copy) is no
-    reason to keep the others down: stderr says what to do about it.
+    If a server or faculty cannot start because of its data (a damaged log, an outdated copy), the others
+    still start, and the remedy is printed to stderr.
 
-    With --restart a process that dies is started again after a second; one that dies again
-    and again waits longer each time, half a minute at most. One that says that its
-    configuration is wrong (exit code 2) or its log not to be trusted (4) is left down.
+    With --restart, a process that dies is restarted after a second. The delay grows if it keeps dying,
+    up to half a minute. A process that exits because of invalid configuration (exit code 2) or a log
+    that cannot be trusted (4) is not restarted.
 
     \b
     Examples:
@@ -111,9 +112,9 @@ def up(
     if chat is None:
         chat = is_cluster(directory.absolute() / CHAT)
     if guests and not chat:
-        raise click.UsageError("--guests are people of a chat: give --chat, too")
+        raise click.UsageError("--guests requires --chat")
     if file is None and any(reading.values()):
-        raise click.UsageError("what says how to read a list needs one: give --rooms, too")
+        raise click.UsageError("options for reading a room list require --rooms")
     if parent is not None:
         die_with_parent(parent)
     found = None
@@ -139,7 +140,7 @@ def up(
     interrupt_on_signals()
     with running_cluster(directory, config, whole=False, shared=not apart) as cluster:
         for name in cluster.absent:
-            _say_ended(cluster, name, directory, restart=restart)
+            _report_exit(cluster, name, directory, restart=restart)
         if chat:
             from ops.chat.beside import found_chat, start_chat
 
@@ -151,13 +152,13 @@ def up(
             is_sample = any(status.get("sample_rooms") for status in statuses)
             cluster.ready["term"] = {"name": config.term, "sample_rooms": is_sample}
             if not no_web:
-                _serve_pages(cluster, directory)
+                _start_web(cluster, directory)
         if chat:
             cluster.ready[CHAT] = found_chat(cluster, directory, guests=guests)
         try:
-            _say_ready(cluster.ready, directory, output)
+            _print_ready(cluster.ready, directory, output)
         except OutputLost as lost:
-            _say(f"the ready line was lost: {lost}; the cluster runs")
+            _warn(f"the ready line was lost: {lost}; the cluster runs")
         with suppress(KeyboardInterrupt):
             _watch(cluster, directory, restart=restart)
 
@@ -172,9 +173,11 @@ def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
     cluster.ready["prometheus"] = {"url": url}
 
 
-def _serve_pages(cluster: RunningCluster, directory: Path) -> None:
-    """Start the pages, wait until they answer, and add a link to the ready line. If they end before that, the cluster
-    runs on, and `_watch` reports why."""
+def _start_web(cluster: RunningCluster, directory: Path) -> None:
+    """Start the web interface, wait until it responds, and add its link to the ready line.
+
+    If it exits first, the cluster keeps running and `_watch` reports the reason.
+    """
     supervisor, url = cluster.supervisor, page_url(cluster.config)
     try:
         supervisor.start_beside(WEB, [WEB, "--dir", str(directory.absolute())])
@@ -187,38 +190,37 @@ def _serve_pages(cluster: RunningCluster, directory: Path) -> None:
             time.sleep(TURN_S)
         if is_in_journal():
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
-            _say(f"`{link_command(directory.absolute())}` prints an address that signs in")
+            _warn(f"`{link_command(directory.absolute())}` prints an address that signs in")
         else:
             cluster.ready[WEB] = {"url": new_link(directory.absolute(), cluster.config)}
     except OSError as error:
-        _say(f"no address of the pages: {error}; `{link_command(directory)}` gives one")
+        _warn(f"could not create a link to the web interface: {error}; run `{link_command(directory)}`")
 
 
 def _watch(cluster: RunningCluster, directory: Path, *, restart: bool) -> None:
-    """Watch the processes until Ctrl-C. Raises Stopped when all have ended for good, with the exit code of the last
-    one."""
+    """Supervise the processes until Ctrl-C. If all exit permanently, raise Stopped with the last one's exit code."""
     supervisor = cluster.supervisor
     refused: list[str] = []
     standby = _standby(cluster, directory)
     while True:
         ended = supervisor.turn()
         if standby is not None and (replaced := standby.turn(ended)):
-            _say(replaced)
+            _warn(replaced)
             ended = [name for name in ended if name in supervisor.pids()]
         for name in ended:
-            _say_ended(cluster, name, directory, restart=restart)
+            _report_exit(cluster, name, directory, restart=restart)
         if ended and supervisor.is_over(restarts=restart):
             raise Stopped("every process of the cluster has ended", supervisor.failure(ended[-1]).exit_code)
         if restart:
             before, refused = refused, supervisor.restart()
-            for sentence in refused:
-                if sentence not in before:
-                    _say(f"{sentence}; trying again")
+            for message in refused:
+                if message not in before:
+                    _warn(f"{message}; trying again")
         time.sleep(TURN_S)
 
 
 def _standby(cluster: RunningCluster, directory: Path) -> Standby | None:
-    """The standby of a chat's lock service."""
+    """Return the failover controller for a messenger's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
     from ops.chat.standby import Standby
@@ -226,44 +228,44 @@ def _standby(cluster: RunningCluster, directory: Path) -> Standby | None:
     return Standby(cluster, directory)
 
 
-def _say_ended(cluster: RunningCluster, name: str, directory: Path, *, restart: bool) -> None:
-    """Report why a process ended, and what happens next or must be done."""
+def _report_exit(cluster: RunningCluster, name: str, directory: Path, *, restart: bool) -> None:
+    """Report why a process exited, and whether it will be restarted or how to restart it."""
     pause_s = cluster.supervisor.restarts_in_s(name)
     if pause_s is None:
-        consequence = "it is left down until a person has seen to it" if restart else ""
+        consequence = "it will not be restarted; fix the cause and start it again" if restart else ""
     elif restart:
         consequence = f"restarting it in {pause_s:g} s"
     else:
         consequence = f"to start it again run `{_start_command(cluster, name, directory)}`"
-    _say("; ".join([str(cluster.supervisor.failure(name)), *filter(None, [consequence])]))
+    _warn("; ".join([str(cluster.supervisor.failure(name)), *filter(None, [consequence])]))
 
 
 def _start_command(cluster: RunningCluster, name: str, directory: Path) -> str:
-    """The command that starts one process of this cluster, from any directory."""
+    """Return the command that starts one process of this cluster, from any directory."""
     members = cluster.supervisor.members(name)
     verb, *own = process_command(cluster.config, members[0])
     own += [process_command(cluster.config, member)[-1] for member in members[1:]]
     return pasteable_command(verb, own, pasteable_option("--dir", directory.absolute()))
 
 
-def _say(sentence: str) -> None:
+def _warn(message: str) -> None:
     """Print to stderr. A full disk or a closed pipe does not stop the cluster."""
     with suppress(OSError):
-        click.echo(sentence, err=True)
+        click.echo(message, err=True)
 
 
-def _say_ready(ready: dict[str, Any], directory: Path, output: str) -> None:
+def _print_ready(ready: dict[str, Any], directory: Path, output: str) -> None:
     if output == JSON:
         print_json(ready)
         return
-    servers = ", ".join(f"{one['name']} {one['requests']} ({one['role'] or 'down'})" for one in ready["servers"])
+    servers = ", ".join(f"{each['name']} {each['requests']} ({each['role'] or 'down'})" for each in ready["servers"])
     faculties = ready["faculties"]
     ends = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
-    told = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(ends)])])
+    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(ends)])])
     place = f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
-    click.echo(f"ready: servers {servers}; {place}; {told}")
+    click.echo(f"ready: servers {servers}; {place}; {summary}")
     if "term" in ready:
-        _say_term(ready["term"], directory)
+        _print_term(ready["term"], directory)
     if "prometheus" in ready:
         url = ready["prometheus"]["url"]
         click.echo(f"prometheus: {url}")
@@ -271,15 +273,15 @@ def _say_ready(ready: dict[str, Any], directory: Path, output: str) -> None:
     if WEB in ready:
         click.echo(f"rooms: {ready[WEB]['url']}")
     if CHAT in ready:
-        _say_chat(ready[CHAT])
+        _print_chat(ready[CHAT])
 
 
-def _say_term(term: Mapping[str, Any], directory: Path) -> None:
+def _print_term(term: Mapping[str, Any], directory: Path) -> None:
     own = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
     click.echo(f"term: {term['name']}{f', with sample rooms; `{own}` brings yours' if term['sample_rooms'] else ''}")
 
 
-def _say_chat(chat: Mapping[str, Any]) -> None:
+def _print_chat(chat: Mapping[str, Any]) -> None:
     if "trouble" in chat:
         click.echo(f"chat: not ready: {chat['trouble']}")
         return

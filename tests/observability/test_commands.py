@@ -57,7 +57,7 @@ def test_without_the_program_nothing_is_started(
     monkeypatch.setenv("PATH", str(tmp_path))
     why = stopped(*verb, "--dir", tmp_path / "c")
     assert why.exit_code == UNREACHABLE
-    assert str(why) == "there is no `prometheus` on this host: apt-get install prometheus"
+    assert str(why) == "`prometheus` was not found in PATH; install it: apt-get install prometheus"
     assert not (tmp_path / "c" / "run").exists()
 
 

@@ -1,6 +1,6 @@
-"""What a server's door counts of the allocation, as Prometheus reads it (`aulario_…`), and the server's status.
+"""Prometheus metrics of room allocation at a server (`aulario_…`).
 
-The loop adds to plain integers. The exporter's thread makes metrics of them when it is asked, and only reads.
+The event loop updates plain integers. The exporter's thread only reads them, and builds the metrics at each scrape.
 """
 
 from __future__ import annotations
@@ -33,17 +33,17 @@ from projections.rooms.term import Occupancy, Term
 from projections.rooms.timings import Measured
 
 OVERLOAD: Final = "OVERLOAD"
-"""Code of the alert that this server raises when it refuses too much."""
+"""Code of the alert that this server raises when it refuses too many requests."""
 
 LEGS: Final = ("sol_prop", "ack_res", "sol_res")
-"""By what came and what it was answered with; `sol_res` is a SOL that ends at once: denied, refused or repeated."""
+"""Named after request and response. `sol_res` is a SOL that gets its result at once: denied, refused or repeated."""
 
 RELEASE: Final = "release"
 CLOSE: Final = "close"
 OPEN: Final = "open"
 CORRECT: Final = "correct"
 VERBS: Final = (RELEASE, CLOSE, OPEN, CORRECT)
-"""What is asked for outside a transaction."""
+"""Administrative requests, which are not part of a transaction."""
 
 PATTERNS: Final = ("async", "lbb")
 ALERTS: Final = (NOT_ENOUGH_ROOMS, LABS_EXHAUSTED, OVERLOAD)
@@ -54,22 +54,25 @@ REGISTRAR_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
     OPEN: (ACCEPTED, INVALID, UNAVAILABLE),
     CORRECT: (ACCEPTED, INVALID, UNAVAILABLE),
 }
-"""CANCELED: the rooms were given back. ACCEPTED: the term is as it was asked for."""
+"""Possible statuses by verb. Success is CANCELED for a release, and ACCEPTED for the others."""
 
 OTHER: Final = "other"
-"""Label of every faculty that the configuration does not name."""
+"""The `faculty` label of all faculties that are not in the configuration."""
 
 TERMS_SHOWN_MAX: Final = 8
-"""Terms that have a label in the metrics of rooms: those of the configuration first, then those with the most rooms
-taken, then the newest. Otherwise the number of labels would grow with each new term."""
+"""Terms exported in `aulario_rooms`, to limit the number of series. Configured terms come first, then those with the
+most rooms taken, then the newest."""
 
 READINGS_MAX: Final = 8
-"""How often a term's rooms are read until two readings agree; the last one is taken as it is."""
+"""Attempts to get two equal readings of a term's occupancy. After that, the last reading is used."""
 
 
 class ServerMetrics(Collector):
-    """The metrics of one server's door. `faculties` maps the ids of the configuration to their patterns; a result
-    for any other client counts as `other`, so that clients cannot make labels. `terms` are the configuration's."""
+    """Collect the allocation metrics of one server.
+
+    `faculties` maps configured faculty ids to their patterns. Results for other clients are labelled `other`, so that
+    clients cannot create series. `terms` are the configured terms.
+    """
 
     def __init__(
         self, replica: Replica, faculties: Mapping[int, str] | None = None, terms: Iterable[str] = ()
@@ -78,10 +81,10 @@ class ServerMetrics(Collector):
         self._terms = frozenset(terms)
         self._faculties = faculties or {}
         self._legs = {(leg, pattern): Histogram(LEG_BOUNDS_US) for leg in LEGS for pattern in PATTERNS}
-        speakers: list[tuple[int | None, str]] = [(None, pattern) for pattern in PATTERNS]
+        others: list[tuple[int | None, str]] = [(None, pattern) for pattern in PATTERNS]
         self._results: dict[tuple[str, str, int | None], int] = {
             (status, pattern, faculty_id): 0
-            for faculty_id, pattern in [*self._faculties.items(), *speakers]
+            for faculty_id, pattern in [*self._faculties.items(), *others]
             for status in SERVER_STATUSES
         }
         self._registrars: Counter[tuple[str, str]] = Counter(
@@ -93,10 +96,10 @@ class ServerMetrics(Collector):
         self.duplicates = 0
         self.other_names = 0
 
-    # -- what happened
+    # -- recording
 
     def on_measured(self, measured: Iterable[Measured]) -> None:
-        """PROPs and RESs left for clients."""
+        """Record the latency and status of PROP and RES messages sent to clients."""
         legs, results = self._legs, self._results
         for leg, pattern, status, faculty_id, _, _, _, us in measured:
             legs[leg, pattern].observe(us)
@@ -107,21 +110,21 @@ class ServerMetrics(Collector):
                 self._count(*key)
 
     def on_late(self, leg: str, pattern: str, us: int) -> None:
-        """The RES of an expiry left for a client who asked after it; the expiry itself was counted by then."""
+        """Record the latency of a RES that reports an earlier expiry. `on_expiry` has already counted the result."""
         self._legs[leg, pattern].observe(us)
 
     def on_expiry(self, pattern: str | None, faculty_id: int) -> None:
-        """A hold has expired, which counts as a result. `pattern` is that of the client that waits, if one does."""
+        """Count an expired hold as a result. `pattern` is the waiting client's, or None if no client waits."""
         self._count(CANCELED, pattern or self._faculties.get(faculty_id, "lbb"), faculty_id)
 
     def on_registrar(self, verb: str, status: str) -> None:
-        """A release or the closing of a term was answered."""
+        """Count the response to an administrative request (one of VERBS)."""
         self._registrars[verb, status] += 1
 
     def on_refusal(
         self, status: str, code: str | None, pattern: str, faculty_id: int | None, leg: str | None = None
     ) -> None:
-        """A RES left for a client at once: nothing was done. `leg` may be one of VERBS."""
+        """Count a request that was refused without effect. `leg` may be one of VERBS."""
         if code is not None and code in self.refusals:
             self.refusals[code] += 1
         if leg in VERBS:
@@ -130,21 +133,20 @@ class ServerMetrics(Collector):
             self._count(status, pattern, faculty_id)
 
     def _count(self, status: str, pattern: str, faculty_id: int | None) -> None:
-        """Count a result. A client that is not configured so may have no label yet."""
+        """Count a result, adding a series if a configured faculty uses another pattern than configured."""
         key = status, pattern, faculty_id
         if key not in self._results:
             key = status, pattern, faculty_id if faculty_id in self._faculties else None
         self._results[key] = self._results.get(key, 0) + 1
 
     def copies(self) -> int:
-        """Nodes that hold what is committed, at this moment."""
+        """Return how many nodes currently hold the last committed event."""
         leading = self._replica.leading
         return 1 if leading is None else leading.copies_of(self._replica.node.commit_seq)
 
-    # -- what is
+    # -- collecting
 
     def collect(self) -> Iterator[Metric]:
-        """What Prometheus asks for."""
         seconds = HistogramMetricFamily(
             "aulario_request_seconds", "Time of each leg of a transaction.", labels=["leg", "pattern"]
         )
@@ -156,17 +158,17 @@ class ServerMetrics(Collector):
             results.add_metric([status, pattern, OTHER if faculty_id is None else str(faculty_id)], count)
         yield results
         registrar = CounterMetricFamily(
-            "aulario_registrar", "Releases and closings answered.", labels=["verb", "status"]
+            "aulario_registrar", "Responses to administrative requests.", labels=["verb", "status"]
         )
         for (verb, status), count in list(self._registrars.items()):
             registrar.add_metric([verb, status], count)
         yield registrar
-        yield _by_code("aulario_refusals", "Requests of which nothing was done.", self.refusals)
+        yield _by_code("aulario_refusals", "Requests refused without effect.", self.refusals)
         yield _by_code("aulario_alerts", "Alerts that entered the log (A13).", self.alerts)
         yield CounterMetricFamily("aulario_holds_expired", "Holds that expired (A9).", value=self.holds_expired)
         yield CounterMetricFamily("aulario_duplicates", "Requests answered again (A10).", value=self.duplicates)
         yield CounterMetricFamily(
-            "aulario_other_names", "Requests in a program's number with another name (A21).", value=self.other_names
+            "aulario_other_names", "Requests with a known program id but another name (A21).", value=self.other_names
         )
         leading = self._replica.leading
         waiting = 0 if leading is None else leading.waiting
@@ -178,26 +180,26 @@ class ServerMetrics(Collector):
         yield _bounds_used(application, terms)
 
     def _rooms(self, terms: list[Term]) -> GaugeMetricFamily:
-        """Rooms by state. The mobile labs are classrooms, and counted as held or confirmed, too (A14)."""
+        """Count rooms by state. Mobile labs are classrooms, and are also counted as held or confirmed (A14)."""
         rooms = GaugeMetricFamily(
-            "aulario_rooms", "Rooms of the open terms that matter by state.", labels=["term", "kind", "state"]
+            "aulario_rooms", "Rooms by state, for up to eight open terms.", labels=["term", "kind", "state"]
         )
-        for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._weight):
+        for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._priority):
             classrooms, labs = _occupancy(term)
             for kind, occupancy in (("classroom", classrooms), ("lab", labs)):
                 for state, count in occupancy._asdict().items():
                     rooms.add_metric([term.name, kind, state], count)
         return rooms
 
-    def _weight(self, term: Term) -> tuple[bool, int, int]:
+    def _priority(self, term: Term) -> tuple[bool, int, int]:
         return term.name in self._terms, (term.held | term.confirmed).bit_count(), term.number
 
 
 def _bounds_used(application: Rooms, terms: list[Term]) -> GaugeMetricFamily:
-    """How much of each bound is used, from 0 to 1: a program alone gets to a third, a faculty alone to half."""
-    family = GaugeMetricFamily("aulario_bound_used_ratio", "Used part of each bound of the state.", labels=["bound"])
+    """Report the used fraction of each limit. One program can use at most a third, one faculty at most half."""
+    family = GaugeMetricFamily("aulario_bound_used_ratio", "Used fraction of each state limit.", labels=["bound"])
     state, bounds = application.inventory, application.settings.bounds
-    for bound, used, most in (
+    for bound, used, limit in (
         ("open_terms", len(terms), bounds.open_terms_max),
         ("terms_ever", state.terms_ever, bounds.terms_ever_max),
         ("transactions", len(state.sessions) + len(state.holds), bounds.transactions_max),
@@ -210,7 +212,7 @@ def _bounds_used(application: Rooms, terms: list[Term]) -> GaugeMetricFamily:
         ("faculties", len(state.faculties), bounds.faculties_max),
         ("programs", len(state.programs), bounds.programs_max),
     ):
-        family.add_metric([bound], used / most)
+        family.add_metric([bound], used / limit)
     return family
 
 
@@ -222,7 +224,7 @@ def _by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricF
 
 
 def _occupancy(term: Term) -> tuple[Occupancy, Occupancy]:
-    """Both kinds of rooms. The loop goes on while they are read: an event that came between shows in the next one."""
+    """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
     read = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):
         before, read = read, (term.classrooms(), term.labs())

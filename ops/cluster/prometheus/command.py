@@ -71,7 +71,7 @@ def program_path() -> str:
     """Return the path of the `prometheus` executable. Raise Stopped if it is not installed."""
     path = shutil.which(PROGRAM)
     if path is None:
-        raise Stopped("there is no `prometheus` on this host: apt-get install prometheus", UNREACHABLE)
+        raise Stopped("`prometheus` was not found in PATH; install it: apt-get install prometheus", UNREACHABLE)
     return path
 
 

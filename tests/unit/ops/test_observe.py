@@ -81,13 +81,13 @@ def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_
         ("server-a", {"in_sync": ["a"]}, "not in sync: b"),
         ("faculty-2", {"follows": "b"}, "do not follow a yet: faculty-2"),
         ("faculty-1", {"follows": None}, "do not follow a yet: faculty-1"),
-        ("witness", {"kind": "server"}, "witness's port is another's: server of cluster 'c'"),
-        ("server-b", {"name": "z"}, "server-b's port is another's: server 'z' of cluster 'c'"),
-        ("server-b", {"cluster_id": "other"}, "server-b's port is another's: server 'b' of cluster 'other'"),
-        ("faculty-1", {"id": 2}, "faculty-1's port is another's: faculty 2 of cluster 'c'"),
-        ("faculty-1", {"cluster_id": "other"}, "faculty-1's port is another's: faculty 1 of cluster 'other'"),
-        ("faculty-1", {"cluster_id": None}, "faculty-1's port is another's: faculty 1"),
-        ("witness", {"kind": None, "cluster_id": ["c"]}, "witness's port is another's: no process of Aulario"),
+        ("witness", {"kind": "server"}, "witness's port is in use by server of cluster 'c'"),
+        ("server-b", {"name": "z"}, "server-b's port is in use by server 'z' of cluster 'c'"),
+        ("server-b", {"cluster_id": "other"}, "server-b's port is in use by server 'b' of cluster 'other'"),
+        ("faculty-1", {"id": 2}, "faculty-1's port is in use by faculty 2 of cluster 'c'"),
+        ("faculty-1", {"cluster_id": "other"}, "faculty-1's port is in use by faculty 1 of cluster 'other'"),
+        ("faculty-1", {"cluster_id": None}, "faculty-1's port is in use by faculty 1"),
+        ("witness", {"kind": None, "cluster_id": ["c"]}, "witness's port is in use by no process of Aulario"),
     ],
 )
 def test_what_is_missing_is_named(
@@ -105,7 +105,7 @@ def test_an_answer_of_another_process_than_the_one_that_was_started_is_told(
     assert not_ours(observed, pids) is None
     http = observed["faculties"][0]["http"]
     said = not_ours(observed, pids | {"faculty-1": 4_000_000})
-    assert said == f"faculty-1's port is another's: process {pids['faculty-1']} answers at {http}"
+    assert said == f"faculty-1's port is in use by process {pids['faculty-1']} at {http}"
 
 
 def test_a_stranger_is_no_process_of_the_cluster(config: ClusterConfig, answers: Answers) -> None:
