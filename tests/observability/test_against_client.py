@@ -209,7 +209,8 @@ def restart_prometheus_without_servers(client):
     for server in servers:
         running.kill(server["pid"], signal.SIGSTOP)
     wait_for(lambda: is_ready(running.config), "a restarted Prometheus")
-    wait_for(lambda: numbers(url, 'ALERTS{alertname="NoPrimary"}'), "a pending or firing NoPrimary")
+    wait_for(lambda: stat(url, "cluster", "Primaries", DAY_S) == 0, "no primary, long before five minutes have passed")
+    wait_for(lambda: stat(url, "cluster", "Up-to-date backups", DAY_S) == 0, "rules that have seen the first scrapes")
     assert numbers(url, 'rsm_role{role="primary"} == 1'), "Prometheus still repeats the old samples"
     for range_s in (*RANGES_S, 15 * DAY_S):
         for title in ("Primaries", "Up-to-date backups"):
