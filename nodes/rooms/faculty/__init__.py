@@ -1,1 +1,1 @@
-"""The process of a faculty: a pure core, and two patterns of speaking with the servers."""
+"""The faculty process, a proxy between programs and servers: a pure core and two messaging patterns."""

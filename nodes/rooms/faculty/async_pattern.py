@@ -1,4 +1,4 @@
-"""A faculty of the asynchronous pattern (A4): one lasting DEALER per server."""
+"""The asynchronous messaging pattern (A4): one persistent DEALER socket per server."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ PATTERN: Final = "async"
 
 
 class DealerUplink(LastingConnections):
-    """Sends on the shell's connections, one to each server."""
+    """Send requests on the shell's persistent connections, one to each server."""
 
     def __init__(self, shell: FacultyShell) -> None:
         super().__init__()
@@ -26,7 +26,6 @@ class DealerUplink(LastingConnections):
             self._listen(server)
 
     def send(self, server: str, payload: bytes) -> bool:
-        """See LastingConnections."""
         try:
             send_parts(self._shell.dealers[server], b"", payload)
         except zmq.Again:
@@ -36,7 +35,6 @@ class DealerUplink(LastingConnections):
         return True
 
     def close(self) -> None:
-        """See Uplink."""
         for dealer in self._shell.dealers.values():
             self._shell.loop.unregister(dealer)
 
@@ -49,7 +47,7 @@ class DealerUplink(LastingConnections):
             self.full.remove(server)
             self._listen(server)
         messages = drain(self._shell.dealers[server])
-        now = self._shell.loop.clock()  # once they are all there: what arrived meanwhile did not arrive before
+        now = self._shell.loop.clock()  # read again: messages may have arrived while draining
         for frames in messages:
             if len(frames) == 2 and not frames[0]:
                 self._shell.on_payload(server, frames[1], now)

@@ -1,4 +1,4 @@
-"""A faculty of the load-balancing broker pattern (A4): a fresh REQ socket for each transaction."""
+"""The load-balancing broker pattern (A4): a new REQ socket for each transaction."""
 
 from __future__ import annotations
 
@@ -19,14 +19,13 @@ PATTERN: Final = "lbb"
 
 
 class ReqUplink(FreshConnections[Socket]):
-    """The shell's lasting connections carry no requests here. They only show whether a server can be reached."""
+    """Send each transaction on its own socket. The shell's persistent connections only show if a server is up."""
 
     def __init__(self, shell: FacultyShell, connections_max: int = CONNECTIONS_MAX) -> None:
         super().__init__(connections_max)
         self._shell = shell
 
     def send(self, transaction_id: str, server: str, connection: Socket | None, payload: bytes) -> Socket | None:
-        """See FreshConnections."""
         try:
             socket = self._connect(transaction_id, server) if connection is None else connection
             socket.send(payload, zmq.NOBLOCK)
@@ -38,12 +37,10 @@ class ReqUplink(FreshConnections[Socket]):
         return socket
 
     def hang_up(self, connection: Socket) -> None:
-        """See FreshConnections."""
         self._shell.loop.unregister(connection)
         connection.close()
 
     def close(self) -> None:
-        """See Uplink."""
         for transaction_id in list(self._connections):
             self.abandon(transaction_id)
 

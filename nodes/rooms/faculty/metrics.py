@@ -1,6 +1,6 @@
-"""What a faculty counts, as Prometheus reads it.
+"""Prometheus metrics of a faculty.
 
-The loop adds to plain integers. They become metrics only when Prometheus asks for them.
+The event loop updates plain integers. The exporter's thread only reads them, and builds the metrics at each scrape.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from projections.rooms.timings import LEGS
 
 
 class FacultyMetrics(Collector):
-    """The metrics of one faculty. `ignored` counts what the shell itself dropped; the core counts its own."""
+    """Collect the metrics of one faculty. `ignored` counts messages dropped by the shell; the core counts its own."""
 
     def __init__(self, core: FacultyCore, faculty_id: int, pattern: str, whys: tuple[str, ...]) -> None:
         self._core = core
@@ -30,15 +30,14 @@ class FacultyMetrics(Collector):
         self.ignored = dict.fromkeys(whys, 0)
 
     def observe(self, leg: str, us: int) -> None:
-        """One leg took so long."""
+        """Record the duration of one leg of a transaction, in microseconds."""
         self._legs[leg].observe(us)
 
     def observe_outage(self, phase: str, us: int) -> None:
-        """One phase of being without a server took so long."""
+        """Record the duration of one phase of an outage, in microseconds."""
         self._outages[phase].observe(us)
 
     def collect(self) -> Iterator[Metric]:
-        """What Prometheus asks for; also called from its thread, so it only reads."""
         seconds = HistogramMetricFamily(
             "aulario_request_seconds", "Time of each leg of a transaction.", labels=["leg", "pattern"]
         )
@@ -52,12 +51,12 @@ class FacultyMetrics(Collector):
             results.add_metric([status, self._pattern, self._faculty], count)
         yield results
         refusals = CounterMetricFamily(
-            "aulario_refusals", "Requests of which nothing was done, by this faculty alone.", labels=["code"]
+            "aulario_refusals", "Requests that this faculty refused without asking a server.", labels=["code"]
         )
         for code, count in self._core.refusals.items():
             refusals.add_metric([code], count)
         yield refusals
-        used = GaugeMetricFamily("aulario_bound_used_ratio", "Used part of each bound of a faculty.", labels=["bound"])
+        used = GaugeMetricFamily("aulario_bound_used_ratio", "Used fraction of each faculty limit.", labels=["bound"])
         for bound, ratio in self._core.bounds_used().items():
             used.add_metric([bound], ratio)
         yield used
@@ -72,7 +71,7 @@ class FacultyMetrics(Collector):
         follows = float(self._core.follows is not None)
         yield GaugeMetricFamily("aulario_server_followed", "1 while an active server is known.", value=follows)
         seconds = HistogramMetricFamily(
-            "aulario_outage_seconds", "Being without a server, as this faculty saw it, by phase.", labels=["phase"]
+            "aulario_outage_seconds", "Time without a server, switchovers included, by phase.", labels=["phase"]
         )
         for phase, histogram in self._outages.items():
             seconds.add_metric([phase], histogram.buckets(), histogram.sum)

@@ -1,4 +1,4 @@
-"""What a faculty remembers of transactions after their end: what was asked under an id, and how it ended."""
+"""Remember recently finished transactions, so that a faculty can handle reused transaction ids."""
 
 from __future__ import annotations
 
@@ -9,16 +9,19 @@ from nodes.rooms.wire.schema import Receipt
 from projections.rooms.commands import Reserve
 
 UNSURE_MAX: Final = 10_000
-"""Transactions that are remembered because they ended UNKNOWN. If they are asked for again, they never end
-UNAVAILABLE."""
+"""How many transactions that ended UNKNOWN are remembered. A retry of one never ends UNAVAILABLE, because the servers
+may have executed it."""
 
 ENDED_MAX: Final = 20_000
-"""Other finished transactions that are remembered. Far fewer end while one answer is under way."""
+"""How many other finished transactions are remembered: far more than can finish while one response is in transit."""
 
 
 class Past(NamedTuple):
-    """What was asked under an id before. `stands`: whether the servers had a result for it; None: that is not known.
-    See Transaction."""
+    """An earlier request with a transaction id.
+
+    `stands` is whether the servers stored a result for it, or None if that is unknown. The other fields are copied
+    from its `Transaction`.
+    """
 
     reserve: Reserve
     stands: bool | None
@@ -28,38 +31,38 @@ class Past(NamedTuple):
 
     @property
     def may_answer(self) -> bool:
-        """Whether a result of it may still come, which another request under the id would take for its own."""
+        """Whether its result may still arrive and be mistaken for that of a new request with the same id."""
         return self.stands is None or (self.stands and self.unanswered > 0)
 
 
 class PastTransactions:
-    """The latest `UNSURE_MAX` that ended UNKNOWN and the latest `ENDED_MAX` that ended otherwise, by id."""
+    """Finished transactions by id: the last `UNSURE_MAX` that ended UNKNOWN and the last `ENDED_MAX` others."""
 
     def __init__(self) -> None:
         self._unsure: dict[str, Past] = {}
         self._ended: dict[str, Past] = {}
 
     def of(self, transaction_id: str) -> Past | None:
-        """The last request with this id. One that ended in doubt comes first."""
+        """Return the last request with this id, preferring one that ended UNKNOWN."""
         return self._unsure.get(transaction_id) or self._ended.get(transaction_id)
 
     def is_in_doubt(self, transaction_id: str) -> bool:
-        """Whether the servers may know this id: an earlier request with it ended UNKNOWN, or was refused as invalid."""
+        """Return whether the servers may know this id: an earlier request with it ended UNKNOWN or INVALID."""
         ended = self._ended.get(transaction_id)
         return transaction_id in self._unsure or (ended is not None and not ended.stands)
 
     def end(self, transaction: Transaction, stands: bool) -> None:
-        """The servers had a result for it (`stands`), or refused it as invalid."""
+        """Record a transaction for which the servers stored a result (`stands`), or that they refused as invalid."""
         self._unsure.pop(transaction.reserve.transaction_id, None)
         _remember(self._ended, ENDED_MAX, transaction, stands)
 
     def end_unknown(self, transaction: Transaction) -> None:
-        """It is not known how it ended."""
+        """Record a transaction whose outcome is unknown."""
         _remember(self._unsure, UNSURE_MAX, transaction, stands=None)
 
 
 def _remember(past: dict[str, Past], past_max: int, transaction: Transaction, stands: bool | None) -> None:
-    """Add it as the newest, and forget the oldest beyond `past_max`."""
+    """Add the transaction as the newest entry, and evict the oldest if there are more than `past_max`."""
     transaction_id = transaction.reserve.transaction_id
     past.pop(transaction_id, None)
     past[transaction_id] = Past(

@@ -1,4 +1,4 @@
-"""A process with one or several faculties. Each has its own ports, keys, files and HTTP address. They share a loop."""
+"""Run one or more faculties in one event loop, each with its own ports, keys, files and HTTP address."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ from nodes.transport.gate import Gate
 
 END_WITHIN_US: Final = 1_000_000
 QUIET_US: Final = 50_000
-"""A process that ends answers the programs that wait, until no request has been there for QUIET_US: one may be on its
-way. A failover takes less than END_WITHIN_US."""
+"""At shutdown the process keeps serving until it has been idle for QUIET_US, because a request may be in transit. It
+does so for at most END_WITHIN_US, which is longer than a failover."""
 
 REFUSE_US: Final = 20_000
-"""Then it refuses requests for so long: a program that never pauses sends the next one as soon as it is answered."""
+"""How long requests are refused after that: a busy program sends its next request as soon as it gets a result."""
 
 UPLINKS: Final[Mapping[str, Callable[[FacultyShell], Uplink]]] = {
     async_pattern.PATTERN: async_pattern.DealerUplink,
@@ -38,8 +38,8 @@ UPLINKS: Final[Mapping[str, Callable[[FacultyShell], Uplink]]] = {
 }
 
 
-class _Shared(NamedTuple):
-    """What all faculties of a process have in common."""
+class _FacultyResources(NamedTuple):
+    """Resources shared by all faculties of a process."""
 
     config: ClusterConfig
     loop: Loop
@@ -49,16 +49,16 @@ class _Shared(NamedTuple):
     connection_limits: Mapping[str, ConnectionLimits]
 
 
-class _Faculty:
-    """One faculty, with what belongs to it alone."""
+class _HostedFaculty:
+    """One faculty with its own lock, authenticator, shell and exporter."""
 
-    def __init__(self, faculty: FacultyConfig, shared: _Shared) -> None:
+    def __init__(self, faculty: FacultyConfig, shared: _FacultyResources) -> None:
         name = f"faculty:{faculty.id}"
         set_log_node(name)
         config, context = shared.config, shared.context
         security = security_of(config, principals.faculty(faculty.id), shared.known)
         faculty.data.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._lock = DirectoryLock(faculty.data)  # two processes would give two programs one number
+        self._lock = DirectoryLock(faculty.data)  # two processes could assign one id to two programs
         self.part = LoopPart(shared.loop, name)
         self._authenticator = Authenticator(security, self.part, context, ROLES, shared.connection_limits, shared.gate)
         self.shell = shell = FacultyShell(
@@ -75,7 +75,6 @@ class _Faculty:
         logger().info("faculty started", faculty=faculty.id, pattern=faculty.pattern, endpoint=shell.endpoint)
 
     def close(self) -> None:
-        """Give everything back."""
         set_log_node(self.part.name)
         self.shell.close()
         self._exporter.close()
@@ -85,15 +84,15 @@ class _Faculty:
 
 
 def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
-    """Run these faculties until SIGTERM, at which programs that wait are answered first, or SIGINT.
+    """Run these faculties until SIGTERM (which first answers waiting programs) or SIGINT.
 
-    Raises LogInUse, KeysError, TooFewDescriptors, BindFailed, ExporterBindFailed, RegistryDamaged, OSError, each with
-    one sentence.
+    Raises LogInUse, KeysError, TooFewDescriptors, BindFailed, ExporterBindFailed, RegistryDamaged or OSError, each with
+    a one-line message.
     """
     faculties = [config.faculty(faculty_id) for faculty_id in faculty_ids]
     loop, context = Loop(), sockets.context(len(faculties))
-    loop.stop_on_signals()  # before its ports show that it is there, and it may be ended
-    shared = _Shared(
+    loop.stop_on_signals()  # before binding: a supervisor may signal as soon as a port is open
+    shared = _FacultyResources(
         config,
         loop,
         context,
@@ -101,7 +100,7 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
         FollowedKeys(config.keys) if config.security == CURVE else None,
         connection_limits(PROGRAMS, principals=len(faculties)),
     )
-    members = [_Faculty(faculty, shared) for faculty in faculties]
+    members = [_HostedFaculty(faculty, shared) for faculty in faculties]
     closers = [*(member.close for member in members), shared.gate.close]
     together = SharedLoopParticipant([(member.part, member.shell) for member in members])
 

@@ -1,7 +1,7 @@
-"""The numbers a faculty gives its programs (A21): stable across restarts, kept in one small file.
+"""Assign ids to a faculty's programs (A21), and keep them in a small file so that they survive restarts.
 
-The servers know a program by its number and call it as its first request did. So no number may ever be given to a
-second name, not even after the file was lost: then numbering goes on where no number was given before.
+The servers identify a program by its id and keep the name from its first request. An id must therefore never be
+assigned to a second name. If the file is lost, numbering continues in a random, almost certainly unused range.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from projections.rooms.names import are_alike
 FILE_NAME = "programs.json"
 
 PROGRAMS_MAX: Final = 1_000
-"""Programs one faculty registers; one more is UNAVAILABLE, code LIMIT_REACHED, for good."""
+"""Programs that one faculty can register. Further ones always get UNAVAILABLE with code LIMIT_REACHED."""
 
 
 class ProgramRegistry:
-    """Maps names to numbers. A number is given once, and never to another name."""
+    """Map program names to ids. An id is never reassigned."""
 
     __slots__ = ("_has_new", "_ids", "_next_id", "_taken")
 
@@ -43,16 +43,16 @@ class ProgramRegistry:
         return len(self._ids)
 
     def id_of(self, name: str) -> int | None:
-        """The program's number, or None if the name was not seen before."""
+        """Return the program's id, or None if the name is not registered."""
         return self._ids.get(name)
 
     def alike(self, name: str) -> str | None:
-        """A known name that may mean the same program as a new one."""
+        """Return a registered name that may be another spelling of `name`, or None."""
         return next((known for known in self._ids if are_alike(known, name)), None)
 
     def register(self, name: str) -> int:
-        """Give a new name the next number that is free."""
-        assert name not in self._ids, "a program keeps its number"
+        """Assign the next free id to a new name, and return it."""
+        assert name not in self._ids, "the program is already registered"
         while self._next_id in self._taken:
             self._next_id += 1
         self._ids[name] = program_id = self._next_id
@@ -61,8 +61,10 @@ class ProgramRegistry:
         return program_id
 
     def adopt(self, configured: Programs) -> None:
-        """Add configured programs. Numbers that were given before stay: a name keeps its number, and a number is not
-        given twice. A name without a number gets the next free one."""
+        """Add the configured programs, without changing ids that are already assigned.
+
+        A name whose configured id is missing or already assigned gets the next free one.
+        """
         given = set(self._ids.values())
         self._taken |= {key for key in configured if isinstance(key, int)}
         for key, name in configured.items():
@@ -74,56 +76,56 @@ class ProgramRegistry:
                 self._ids[name] = key
 
     def unsaved(self) -> str | None:
-        """What the file is to hold now; None if nothing was registered since this was last asked."""
+        """Return the file's new content, or None if nothing was registered since the last call."""
         has_new, self._has_new = self._has_new, False
         return self.to_json() if has_new else None
 
     def to_json(self) -> str:
-        """What the file holds."""
         return json.dumps({"next_id": self._next_id, "programs": self._ids}, ensure_ascii=False, indent=1) + "\n"
 
     @classmethod
     def from_json(cls, text: str) -> ProgramRegistry:
-        """What `to_json` wrote. Raises ValueError, TypeError or KeyError if it did not."""
+        """Parse the output of `to_json`. Raise ValueError, TypeError or KeyError for anything else."""
         fields = json.loads(text)
         ids, next_id = fields["programs"], fields["next_id"]
         if not _are_ids(ids) or type(next_id) is not int:
-            raise ValueError("names with distinct numbers are expected")
+            raise ValueError("expected program names with distinct ids")
         return cls(ids, next_id)
 
 
 class RegistryDamaged(EsError):
-    """The file of programs is not what `to_json` writes (exit status 4). One sentence that names it."""
+    """The program registry file cannot be parsed (exit status 4). The message names the file."""
 
     code = "REGISTRY_DAMAGED"
 
 
 def create(directory: Path) -> None:
-    """Make the file of a faculty that has never given a number, if there is none. Raises OSError."""
+    """Create an empty registry file for a new faculty, unless one exists. Raises OSError."""
     if not (directory / FILE_NAME).exists():
         save(directory, ProgramRegistry().to_json())
 
 
 def load(directory: Path) -> ProgramRegistry:
-    """The registry in that directory. Without one it is not known which numbers were given: then they begin anew,
-    elsewhere. Raises RegistryDamaged, OSError."""
+    """Load the registry from `directory`. Raises RegistryDamaged or OSError.
+
+    If the file is missing, the assigned ids are unknown, so new ones start in a random range.
+    """
     path = directory / FILE_NAME
     try:
         return ProgramRegistry.from_json(decoded(path.read_bytes()))
     except FileNotFoundError:
-        next_id = _elsewhere()
-        logger().warning("no file of programs: new ones get numbers from here on", path=str(path), next_id=next_id)
+        next_id = _random_first_id()
+        logger().warning("program registry not found; using a new id range", path=str(path), next_id=next_id)
         return ProgramRegistry(next_id=next_id)
     except (ValueError, TypeError, KeyError) as error:
         raise RegistryDamaged(
-            f"{path} is not a file of programs ({error}): move it away; then programs that the configuration does not "
-            "name get new numbers"
+            f"{path} is not a valid program registry ({error}); move it away, and programs that are not in the "
+            "configuration will get new ids"
         ) from None
 
 
 def save(directory: Path, content: str) -> None:
-    """Replace the file, durably: after this returns the new content survives a power cut, before that
-    the old one does. Raises OSError, which names the file."""
+    """Replace the registry file atomically and durably. Raises OSError, which names the file."""
     path, new = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
     with naming(path):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -144,8 +146,9 @@ def _are_ids(ids: Any) -> bool:
     )
 
 
-def _elsewhere() -> int:
-    """The first number of a registry that cannot know which numbers were given before. It is in one of two million
-    blocks. Each has room for a whole registry, and the first block is never taken, because the first registry of a
-    faculty begins there."""
+def _random_first_id() -> int:
+    """Return the first id of a random one of two million blocks, each large enough for a whole registry.
+
+    The first block is never chosen, because a faculty's original registry starts there.
+    """
     return PROGRAMS_MAX * secrets.choice(range(1, ID_MAX // PROGRAMS_MAX)) + 1

@@ -1,4 +1,4 @@
-"""One transaction of a faculty while it is under way."""
+"""The state of a transaction in flight at a faculty."""
 
 from __future__ import annotations
 
@@ -12,9 +12,15 @@ from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
 
 @dataclass(slots=True)
 class Transaction:
-    """A request that was sent to the servers in `asked`. `rivals` ask for something else with its id. `unanswered`
-    messages may still be answered, also those of earlier requests with the id. The first `foreign` refusals may belong
-    to another request. `stood` is the request that last had a result with the id, and its receipt."""
+    """A request that has no result yet.
+
+    routes      programs that wait for its result
+    rivals      programs that sent a different request with the same id
+    asked       servers that it was sent to
+    unanswered  messages that may still get a response, including those of earlier requests with the id
+    foreign     how many of the next refusals may belong to a different request with the id
+    stood       the last request with the id that had a stored result, and its receipt
+    """
 
     reserve: Reserve
     routes: list[object]
@@ -36,21 +42,25 @@ class Transaction:
     refusal: Res | None = field(default=None, repr=False)
 
     def timed(self, leg: str, began_us: int, now: Instant, status: str = "", code: str | None = None) -> Timed:
-        """The effect that says that a leg ends now."""
+        """Return the effect that records a leg from `began_us` until now."""
         reserve = self.reserve
         us = now.boot_us - began_us
         return Timed(leg, us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "")
 
 
 def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:
-    """Whether the server may have sent this result by itself, because the proposal had expired. Then the answer to the
-    ACK is still to come."""
+    """Return whether the server may have sent this result unprompted, because the proposal expired.
+
+    In that case the response to the ACK is still to come.
+    """
     return isinstance(message, Res) and message.code == ACK_TIMEOUT and transaction.ack_sent_us is not None
 
 
 def is_anothers(receipt: Receipt | None, transaction: Transaction) -> bool:
-    """Whether a result belongs to another request with the id. The number of copies in a receipt may have changed
-    since."""
+    """Return whether a result belongs to a different request with the same id.
+
+    The receipt's number of copies is ignored, because it may have changed since.
+    """
     if receipt is None or transaction.stood is None:
         return False
     reserve, stood = transaction.stood

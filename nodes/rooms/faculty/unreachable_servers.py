@@ -1,4 +1,4 @@
-"""Finds servers that do not answer at their configured addresses: they are down, or the address is wrong."""
+"""Detect servers that do not respond at their configured addresses, because they are down or the address is wrong."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SILENT_US: Final = 2_000_000
 
 
 class UnreachableServers:
-    """`unreached` has the addresses that do not answer, by the server's name. Changes are logged."""
+    """Track unresponsive addresses in `unreached`, by server name, and log every change."""
 
     def __init__(self, servers: Sequence[ServerConfig]) -> None:
         self._servers = servers
@@ -23,7 +23,7 @@ class UnreachableServers:
         self.unreached: Mapping[str, Sequence[str]] = {}
 
     def look(self, takes: Callable[[str], bool], is_heard: Callable[[str], bool], now_us: int) -> None:
-        """Look every LOOK_US whether each server takes requests, and whether its heartbeats come."""
+        """Check, at most every LOOK_US, whether each server accepts requests and sends heartbeats."""
         if now_us < self._next_us:
             return
         self._next_us = now_us + LOOK_US
@@ -34,7 +34,7 @@ class UnreachableServers:
             if silent:
                 unreached[server.name] = silent
             if silent != self.unreached.get(server.name, []):
-                self._say(server.name, silent)
+                self._log_change(server.name, silent)
         self.unreached = unreached
 
     def _is_silent(self, endpoint: str, does_answer: bool, now_us: int) -> bool:
@@ -43,7 +43,7 @@ class UnreachableServers:
             return False
         return now_us - self._silent_since_us.setdefault(endpoint, now_us) >= SILENT_US
 
-    def _say(self, server: str, silent: Sequence[str]) -> None:
+    def _log_change(self, server: str, silent: Sequence[str]) -> None:
         if silent:
             logger().warning("a server does not answer", server=server, endpoints=silent)
         else:

@@ -396,7 +396,7 @@ def test_a_second_request_with_an_id_in_flight_joins_the_first(faculty: Faculty)
 
 
 OTHER = REQUEST._replace(classrooms=8)
-CONFLICT = Res("t1", "INVALID", "CONFLICT", "this id came before with another request")
+CONFLICT = Res("t1", "INVALID", "CONFLICT", "this id was already used for a different request")
 
 
 @pytest.mark.parametrize(
