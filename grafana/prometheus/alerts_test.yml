@@ -2,7 +2,7 @@
 rule_files:
   - recording.yml
   - alerts.yml
-evaluation_interval: 5s
+evaluation_interval: 15s
 group_eval_order: [aulario-recording, aulario-alerts]
 tests:
   - name: "NoPrimary: the primary is gone and nobody follows it"
@@ -911,9 +911,9 @@ tests:
       - series: 'rsm_engine_up{cluster="c", instance="server-b", job="aulario-server"}'
         values: "1 0"
       - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
-        values: "1 1 _ _ 0+0x30"
+        values: "1 1 _ 0+0x30"
       - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
-        values: "1 1 _ _ 0+0x30"
+        values: "1 1 _ 0+0x30"
     alert_rule_test:
       - alertname: NoPrimary
         eval_time: 30s
@@ -1150,5 +1150,5 @@ tests:
         values: "0+0x12 20+0x7"
     alert_rule_test:
       - alertname: ExpirySpike
-        eval_time: 7m10s
+        eval_time: 7m15s
         exp_alerts: []

@@ -122,13 +122,13 @@ def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
 def test_every_event_is_counted_in_exactly_one_step(check):
     """The first sample is already 1; scrapes fail around the second event; the process restarts before the third."""
     inputs = [
-        series("process_start_time_seconds", "server-a", "_ 9 9 9 stale _ 9 9 9 stale 95 95 95"),
+        series("process_start_time_seconds", "server-a", "_ 1 1 1 stale _ 1 1 1 stale 19 19 19"),
         series("rsm_failovers_total", "server-a", "_ 1 1 1 stale _ 2 2 2 stale 1 1 1", kind="switchover"),
         series("rsm_failovers_total", "server-a", "_ 0 1 2 stale _ 3 3 3 stale 0 0 0", kind="failover"),
     ]
     counts = (1, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0)
-    check("10s", inputs, [
-        shows("cluster: Planned switchovers", 10 * index + 3, count, step_s=10) for index, count in enumerate(counts, 1)
+    check("2s", inputs, [
+        shows("cluster: Planned switchovers", 2 * index + 1, count, step_s=2) for index, count in enumerate(counts, 1)
     ])  # fmt: skip
 
 
