@@ -103,6 +103,7 @@ def test_panels_show_what_a_client_measured(tmp_path):
         client = Client(running, sockets)
         for _ in range(3):  # at once after the ready line
             client.request()
+        wait_for(lambda: query(client.url, "allocation", "Whole request", RANGES_S[0]), "the first requests' latency")
         sparse_requests_with_two_failovers(client)
         compare(client, "sparse")
         load_with_a_frozen_primary(client)
