@@ -1,4 +1,5 @@
-"""What is installed: the command `aulario`, and beside it in a wheel `es`, `projections`, `nodes`, `ops` and `grafana`.
+"""The installed package, which provides the `aulario` command.
 
-`aulario.pth` lets them be imported by these names, where nobody else has them.
+In a wheel it also contains `es`, `projections`, `nodes`, `ops` and `grafana`. `aulario.pth` makes them importable under
+those names unless another installed package already uses the name.
 """

@@ -1,4 +1,4 @@
-"""The command `aulario`: it runs the code it was installed with, whatever else is called `ops` or `es` here."""
+"""Entry point of the `aulario` command. Prefers the bundled `ops` and `es` over other packages of the same name."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ import sys
 
 
 def home() -> str:
-    """The folder that holds `es/`: this one in a wheel, the one around it in a checkout."""
+    """Return the directory that contains `es/`: this package in a wheel, its parent in a checkout."""
     here = os.path.dirname(os.path.abspath(__file__))
     return here if os.path.isdir(os.path.join(here, "es")) else os.path.dirname(here)
 
 
 def main() -> None:
-    """Run `ops`, and have every Python that it starts import the same code."""
+    """Run the command line, and make Python subprocesses import the same code."""
     sys.path.insert(0, home())
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [home(), os.environ.get("PYTHONPATH")]))
-    os.environ["PYTHONSAFEPATH"] = "1"  # or the current directory would come first
+    os.environ["PYTHONSAFEPATH"] = "1"  # otherwise the current directory would take precedence
 
     from ops.__main__ import main as run
 

@@ -1,8 +1,8 @@
 """The kernel: an event-sourced replicated state machine.
 
-It knows bytes, sequence numbers, epochs, and clocks that are passed in as arguments. It knows
-nothing of rooms, of ZeroMQ or of Prometheus: an application gives it a `Machine` (es.machine), a
-process gives it sockets and disks (nodes).
+It works with bytes, sequence numbers, epochs and clock readings passed in as arguments, and does not depend on rooms,
+ZeroMQ or Prometheus. An application supplies a `Machine` (`es.machine`); the processes in `nodes` supply sockets and
+disks.
 """
 
 from es.old_paths import serve_old_paths

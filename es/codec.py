@@ -1,14 +1,13 @@
-"""Canonical msgpack for the log, and the hash chain that makes it one history.
+"""Canonical msgpack encoding of log batches, and the hash chain that links them.
 
-The unit of durability, replication and integrity is the commit batch. Its very bytes are made
-durable on the primary, published, and stored unchanged by the backup:
+The commit batch is the unit of durability, replication and integrity. The primary stores and publishes the encoded
+bytes, and the backup stores them unchanged:
 
     batch = [format, epoch, first_seq, prev_hash, ts_us, entries]      hash = SHA-256(batch bytes)
     entry = [offset, application, type, version, actor, request_id, body]
 
-Only arrays, integers, strings, bytes, booleans and nil may occur in a batch. msgpack writes each of
-these in exactly one shortest form, so the same history is always the same bytes: there are no map
-keys to order and no floats to round.
+A batch may contain only arrays, integers, strings, bytes, booleans and nil. Each has exactly one shortest msgpack form,
+so the same history always produces the same bytes: there are no map keys to order and no floats to round.
 """
 
 from __future__ import annotations
@@ -30,14 +29,15 @@ GENESIS_HASH = bytes(32)
 HASH_BYTES = 32
 
 Plain: TypeAlias = bool | int | str | bytes | tuple["Plain", ...] | None
-"""What a body may be made of (lists are accepted on writing and read back as tuples)."""
+"""The types allowed in an event body. Lists are accepted when writing and read back as tuples."""
 
 
 class Entry(NamedTuple):
-    """One event as the log stores it. `offset` is its place in its batch: seq = first_seq + offset.
+    """An event as stored in the log.
 
-    `actor` says who caused it (`faculty:3`, `es`). `request_id` is the client's own id of the
-    request that caused it, empty if none did; a uuid in its usual spelling is stored as 16 bytes.
+    `offset` is its position in the batch: seq = first_seq + offset. `actor` identifies the originator (`faculty:3`,
+    `es`). `request_id` is the client's id for the request that caused the event, or empty if there was no request. A
+    UUID in canonical form is stored as 16 bytes.
     """
 
     offset: int
@@ -50,7 +50,7 @@ class Entry(NamedTuple):
 
 
 class Stamp(NamedTuple):
-    """What a receipt needs to know of a batch."""
+    """The epoch, sequence range and hash of a batch, as needed to issue a receipt."""
 
     epoch: int
     first_seq: int
@@ -59,8 +59,7 @@ class Stamp(NamedTuple):
 
 
 class Batch(NamedTuple):
-    """A commit batch with its bytes, their hash and the sequence number of its last event. Immutable; `entries` is
-    never empty."""
+    """An immutable commit batch with its encoded bytes and their hash. `entries` is never empty."""
 
     epoch: int
     first_seq: int
@@ -73,19 +72,21 @@ class Batch(NamedTuple):
 
     @property
     def stamp(self) -> Stamp:
-        """What a receipt needs to know of it."""
+        """The batch's epoch, sequence range and hash."""
         return Stamp(self.epoch, self.first_seq, self.last_seq, self.hash)
 
 
 HEADER_BYTES_MAX = 96
-"""Of a batch, what comes before its entries and how many they are: at most 80 bytes."""
+"""Upper bound on the encoded batch header, including the entry count. The header takes at most 80 bytes."""
 
 _pack = msgpack.Packer(use_bin_type=True, strict_types=False).pack
 
 
 class BatchBuilder:
-    """A batch that is still growing. Each entry is encoded once, when it is added, so that the size
-    of the batch is known before it is sealed."""
+    """Build a batch one event at a time.
+
+    Each entry is encoded once, when it is added, so the size of the batch is known before it is sealed.
+    """
 
     def __init__(self, epoch: int, first_seq: int, prev_hash: bytes, ts_us: int) -> None:
         self.epoch = epoch
@@ -98,11 +99,11 @@ class BatchBuilder:
 
     @property
     def last_seq(self) -> int:
-        """Sequence number of the last entry added; `first_seq` - 1 while there is none."""
+        """Sequence number of the last entry added, or `first_seq` - 1 if the batch is empty."""
         return self.first_seq + len(self.entries) - 1
 
     def add(self, application: str, event: Sequence[Any]) -> Entry:
-        """Append one event: (type, version, actor, request_id, body)."""
+        """Append an event, given as (type, version, actor, request_id, body), and return its entry."""
         entry = Entry(len(self.entries), application, *event)
         packed: bytes = _pack(entry)
         self.entries.append(entry)
@@ -111,10 +112,10 @@ class BatchBuilder:
         return entry
 
     def seal(self) -> Batch:
-        """The finished batch."""
-        assert self.entries, "a batch has at least one entry"
+        """Encode the header and return the finished batch."""
+        assert self.entries, "cannot seal an empty batch"
         header: bytes = _pack((FORMAT, self.epoch, self.first_seq, self.prev_hash, self.ts_us))
-        data = b"".join((_SIX_FIELDS, header[1:], _array_header(len(self.entries)), *self._packed))
+        data = b"".join((_SIX_FIELD_ARRAY_HEADER, header[1:], _array_header(len(self.entries)), *self._packed))
         return _batch(self.epoch, self.first_seq, self.prev_hash, self.ts_us, tuple(self.entries), data)
 
 
@@ -125,7 +126,7 @@ def _batch(
     return Batch(epoch, first_seq, prev_hash, ts_us, entries, data, sha256(data).digest(), last_seq)
 
 
-_SIX_FIELDS = b"\x96"
+_SIX_FIELD_ARRAY_HEADER = b"\x96"
 
 
 def _array_header(length: int) -> bytes:
@@ -133,7 +134,7 @@ def _array_header(length: int) -> bytes:
 
 
 def encode_batch(epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: Sequence[Entry]) -> Batch:
-    """Encode a batch at once; its `data` is what is stored, hashed and sent."""
+    """Build a batch from a complete list of entries. Its `data` is the bytes that are stored, hashed and sent."""
     builder = BatchBuilder(epoch, first_seq, prev_hash, ts_us)
     for entry in entries:
         builder.add(entry.application, entry[2:])
@@ -141,19 +142,20 @@ def encode_batch(epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entri
 
 
 def decode_batch(data: bytes) -> Batch:
-    """Decode and check the shape of a batch. Raises RemoteProtocolError; never trusts a length.
+    """Decode a batch and validate its structure, without trusting any declared length.
 
-    What its events mean is not looked at: an unknown type halts the node when it is folded.
+    Raise `RemoteProtocolError` if it is malformed. Event types are not checked here: an unknown type halts the node
+    when the event is applied.
     """
     if len(data) > BATCH_BYTES_MAX + 1024:
-        raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the bound")
+        raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
-        form, epoch, first_seq, prev_hash, ts_us, raw = unpack_whole(data)
+        format_version, epoch, first_seq, prev_hash, ts_us, raw = unpack_whole(data)
         entries = tuple(map(Entry._make, raw))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"not a batch: {error}") from None
-    if form != FORMAT:
-        raise RemoteProtocolError(f"the batch has another format than {FORMAT}")
+    if format_version != FORMAT:
+        raise RemoteProtocolError(f"unsupported batch format; expected format {FORMAT}")
     if not (
         type(epoch) is int and type(first_seq) is int and type(ts_us) is int
         and epoch >= 0 and first_seq >= 1
@@ -168,18 +170,18 @@ def decode_batch(data: bytes) -> Batch:
 
 
 def stamp_of(data: bytes) -> Stamp:
-    """The stamp of a batch of one's own, of which only the header is decoded. Raises RemoteProtocolError."""
+    """Return the stamp of a trusted batch, decoding only its header. Raise `RemoteProtocolError` if malformed."""
     epoch, first_seq, _, events = _header_of(data)
     return Stamp(epoch, first_seq, first_seq + events - 1, sha256(data).digest())
 
 
 def prev_hash_of(data: bytes) -> bytes:
-    """The hash of the batch that such a batch follows. Raises RemoteProtocolError."""
+    """Return `prev_hash` of a trusted batch, decoding only its header. Raise `RemoteProtocolError` if malformed."""
     return _header_of(data)[2]
 
 
 def _header_of(data: bytes) -> tuple[int, int, bytes, int]:
-    """Epoch, first event, hash of the batch before, number of events."""
+    """Return (epoch, first_seq, prev_hash, number of events)."""
     unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=HEADER_BYTES_MAX)
     unpacker.feed(data[:HEADER_BYTES_MAX])
     try:
@@ -191,8 +193,10 @@ def _header_of(data: bytes) -> tuple[int, int, bytes, int]:
 
 
 def is_canonical(batch: Batch) -> bool:
-    """True if the batch holds plain data only and its bytes are the one encoding of that. `decode_batch`
-    leaves this to those who verify a log: a batch that a primary has made is canonical."""
+    """Return whether the batch contains only `Plain` data and its bytes are the canonical encoding of that data.
+
+    Only log verification checks this. `decode_batch` skips it because batches built by a primary are always canonical.
+    """
     if not all(_is_plain(entry) for entry in batch.entries):
         return False
     encoded: bytes = _pack((FORMAT, batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries))
@@ -200,19 +204,19 @@ def is_canonical(batch: Batch) -> bool:
 
 
 def _is_plain(entry: Entry) -> bool:
-    """True if an entry's fields have their types and nothing in its body is a float, a map or an extension."""
+    """Return whether the entry's fields have the right types and its body has no float, map or extension type."""
     _, application, type_, version, actor, request_id, body = entry
     if not (
         type(application) is str and type(type_) is str and type(version) is int and type(actor) is str
         and type(request_id) in (str, bytes)
     ):  # fmt: skip
         return False
-    waiting = [(body,)]  # a list of its own, not recursion: what is checked here may be nested as deep as msgpack reads
-    while waiting:
-        for value in waiting.pop():
+    stack = [(body,)]  # an explicit stack, because msgpack allows nesting deep enough to overflow recursion
+    while stack:
+        for value in stack.pop():
             kind = type(value)
             if kind is tuple:
-                waiting.append(value)
+                stack.append(value)
             elif kind not in _SCALARS:
                 return False
     return True

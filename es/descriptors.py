@@ -1,7 +1,7 @@
-"""The descriptors of a process. A reserve is kept for its own files, however many peers connect.
+"""Reserve file descriptors for the process's own files, however many peers connect.
 
-Connections are accepted by a thread that is not ours to hold back, up to the soft limit. That is kept below the hard
-one: who opens a file of the process and finds no descriptor left opens it with the soft limit raised for that moment.
+A thread outside our control accepts connections until the soft descriptor limit is reached. We keep the soft limit
+below the hard limit, so that code that runs out of descriptors while opening one of our files can raise it temporarily.
 """
 
 from __future__ import annotations
@@ -14,37 +14,39 @@ from threading import Lock
 from typing import Final, TypeVar
 
 RESERVED: Final = 256
-"""Descriptors between the soft limit and the hard one."""
+"""Number of descriptors kept between the soft limit and the hard limit."""
 
 DESCRIPTORS_MAX: Final = 1 << 20
-"""The process never asks for more."""
+"""Cap on the descriptor limit, even if the host allows more."""
 
 T = TypeVar("T")
 
-_lending = Lock()
+_limit_lock = Lock()
 
 
 def keep_reserve() -> int:
-    """Raise the soft limit as far as the host allows, less the reserve. Gives the number of descriptors that are left,
-    which is below 1 if the host allows no more than the reserve."""
+    """Set the soft descriptor limit to the host's maximum minus `RESERVED`.
+
+    Return the number of descriptors available outside the reserve. It is below 1 if the host allows no more than the
+    reserve.
+    """
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    most = DESCRIPTORS_MAX if hard == resource.RLIM_INFINITY else min(hard, DESCRIPTORS_MAX)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max(most - RESERVED, 1), hard))
-    return most - RESERVED
+    limit = DESCRIPTORS_MAX if hard == resource.RLIM_INFINITY else min(hard, DESCRIPTORS_MAX)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(limit - RESERVED, 1), hard))
+    return limit - RESERVED
 
 
 def with_reserve(act: Callable[[], T]) -> T:
-    """The result of `act`. If it finds no free descriptor, it is called once more with the reserve. Raises what `act`
-    raises."""
+    """Call `act` and return its result. If it fails with EMFILE, retry once with the soft limit raised."""
     try:
         return act()
     except OSError as error:
         if error.errno != errno.EMFILE:
             raise
-    with _lending:
+    with _limit_lock:
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-        more = soft + RESERVED if hard == resource.RLIM_INFINITY else min(soft + RESERVED, hard)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (more, hard))
+        raised = soft + RESERVED if hard == resource.RLIM_INFINITY else min(soft + RESERVED, hard)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (raised, hard))
         try:
             return act()
         finally:
@@ -52,5 +54,5 @@ def with_reserve(act: Callable[[], T]) -> T:
 
 
 def open_file(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:
-    """`os.open` for one of the process's own files, with the reserve if no other descriptor is free. Raises OSError."""
+    """Open a file like `os.open`, using the reserve if no other descriptor is free."""
     return with_reserve(lambda: os.open(path, flags, mode))

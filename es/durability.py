@@ -1,12 +1,12 @@
-"""Making files durable on a file system that may give up in the middle of it.
+"""Make files durable even if the file system aborts its journal during a flush.
 
-An ext4 that meets an error abandons its journal, and only milliseconds later refuses to be written to. In between it
-may answer a flush with success although it has thrown away what was to be flushed: the transaction that held a
-file's new end is closed without being written, and fdatasync finds nothing left to wait for. fallocate beforehand
-changes nothing (that the blocks hold data now is news for the journal too), nor does asking statvfs.
+When ext4 hits an error, it aborts its journal but only starts rejecting writes milliseconds later. In between, a flush
+can report success for data that was discarded: the transaction that recorded the file's new size is closed without
+being written, and fdatasync finds nothing to wait for. Calling fallocate first does not help, because marking the
+blocks as written also goes through the journal. Neither does checking statvfs.
 
-Two things do hold. A change of a directory needs a living journal: one that succeeds after a flush proves that
-the flush was no such answer. And bytes written over others that are durable need no journal at all.
+Two guarantees remain. Modifying a directory needs a working journal, so a modification that succeeds after a flush
+proves that the flush was real. And overwriting bytes that are already durable needs no journal at all.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ from typing import Final
 from es.descriptors import open_file
 
 PROBE_FILE = ".probe"
-"""Made and removed; a process that dies in between leaves it, empty, until the next time."""
+"""Created and removed to test the journal. A crash in between leaves an empty file until the next probe."""
 
 ZEROS = bytes(1 << 18)
 
 DISK_REFUSES: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EFBIG, errno.EIO})
-"""Errors of a disk that is full, read-only or fails: nothing that was asked for is wrong."""
+"""Error numbers that indicate a full, read-only or failing disk rather than an invalid request."""
 
 
 @contextmanager
 def naming(path: Path) -> Iterator[None]:
-    """An OSError of the block is about that file; the system names none where a write or a flush fails."""
+    """Attach `path` to any `OSError` raised in the block. Write and flush errors carry no file name by themselves."""
     try:
         yield
     except OSError as error:
@@ -39,19 +39,23 @@ def naming(path: Path) -> Iterator[None]:
 
 
 def flush_directory(directory: Path) -> None:
-    """Make the names in a directory durable, and what was flushed before on its file system certain. OSError if
-    either cannot be had."""
+    """Flush a directory's entries and confirm that earlier flushes on its file system took effect.
+
+    Raise `OSError` if either step fails.
+    """
     fd = open_file(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         os.fsync(fd)
     finally:
         os.close(fd)
-    _change(directory)
+    _probe_journal(directory)
 
 
 def preallocate(path: Path, size_bytes: int) -> None:
-    """Lengthen a file to `size_bytes` with zeros, or leave its length if it has that, and make all of it durable.
-    OSError if that cannot be: then it may have become longer by some of the zeros."""
+    """Extend a file with zeros to at least `size_bytes` and make all of it durable.
+
+    Raise `OSError` on failure, in which case the file may have been partly extended.
+    """
     fd = open_file(path, os.O_WRONLY | os.O_CLOEXEC)
     try:
         end = os.fstat(fd).st_size
@@ -60,10 +64,10 @@ def preallocate(path: Path, size_bytes: int) -> None:
         os.fsync(fd)
     finally:
         os.close(fd)
-    _change(path.parent)
+    _probe_journal(path.parent)
 
 
-def _change(directory: Path) -> None:
+def _probe_journal(directory: Path) -> None:
     probe = directory / PROBE_FILE
     os.close(open_file(probe, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600))
     probe.unlink()

@@ -1,46 +1,50 @@
-"""The exception tree of the kernel. Refusals to clients are values, never exceptions (see es.machine)."""
+"""Exceptions raised by the kernel. Refusals to clients are return values, never exceptions (see `es.machine`)."""
 
 
 class EsError(Exception):
-    """Anything the kernel raises on purpose. `code` is stable: programs may match on it."""
+    """Base class of the kernel's exceptions. `code` is stable, so programs may match on it."""
 
     code = "ES_ERROR"
 
 
 class RemoteProtocolError(EsError):
-    """A peer sent bytes that do not follow the protocol. Counted and dropped; never stops a node."""
+    """A peer sent a message that violates the protocol. It is counted and dropped, and never stops a node."""
 
     code = "REMOTE_PROTOCOL"
 
 
 class LogError(EsError):
-    """The durable log cannot do what was asked of it."""
+    """An operation on the durable log failed."""
 
     code = "LOG_ERROR"
 
 
 class LogDamaged(LogError):
-    """Stored bytes contradict their hashes. The node must not serve them (exit status 4)."""
+    """Stored data does not match its hashes. The node must not serve it (exit status 4)."""
 
     code = "LOG_DAMAGED"
 
 
 class LogContradicted(LogError):
-    """The log lacks or contradicts what its own node had signed as committed: it was rolled back, cut or altered.
-    The node must not serve it (exit status 4)."""
+    """The log is missing or contradicts events that its own node signed as committed.
+
+    It was rolled back, truncated or altered, and the node must not serve it (exit status 4).
+    """
 
     code = "LOG_CONTRADICTED"
 
 
 class LogWriteFailed(LogError):
-    """The disk refused a write or a flush (full, read-only, I/O error). The process must end: what
-    the engine did to its files is unknown until they are opened again."""
+    """A write or flush failed because the disk is full, is read-only or reported an I/O error.
+
+    The process must exit, because the state of the storage engine's files is unknown until they are reopened.
+    """
 
     code = "LOG_WRITE_FAILED"
 
 
 class LogInUse(LogError):
-    """Another process holds this data directory."""
+    """Another process has locked the data directory."""
 
     code = "LOG_IN_USE"
 
@@ -52,12 +56,12 @@ class WrongCluster(LogError):
 
 
 class LogMissing(LogError):
-    """There is no log in this directory."""
+    """The directory contains no log."""
 
     code = "LOG_MISSING"
 
 
 class Halted(EsError):
-    """A data node or the witness has to stop. The sentence says why (exit status 4)."""
+    """A data node or the witness must stop for the reason given in the message (exit status 4)."""
 
     code = "HALTED"

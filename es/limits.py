@@ -1,61 +1,65 @@
-"""Every bound of the kernel, in one place. Units are in the names."""
+"""Size and count limits of the kernel. Units are in the names."""
 
 BATCH_ENTRIES_MAX = 4_096
-"""Events in one commit batch."""
+"""Maximum number of events in a commit batch."""
 
 DECISION_EVENTS_MAX = 512
-"""Events that one request may cause."""
+"""Maximum number of events that one request may produce."""
 
 BATCH_BYTES_MAX = 1 << 20
-"""Encoded size of one commit batch; a frame must fit the transport's message bound."""
+"""Maximum encoded size of a commit batch. A frame must fit within the transport's message size limit."""
 
 ENTRY_BYTES_MAX = 64 << 10
-"""Encoded size of one entry's body, as an application promises it."""
+"""Maximum encoded size of an entry's body. Applications must stay within it."""
 
 TAIL_BATCHES_MAX = 64
-"""Batches a node may hold that are not yet durable and committed."""
+"""Maximum number of batches that a node may hold before they are durable and committed."""
 
 PIPELINED_BATCHES = 2
-"""Batches under way at one time. Further requests gather in the next batch, unless it is full. More batches under way
-would be smaller, and most of a small batch's cost is fixed."""
+"""Number of batches in flight at once.
+
+Further requests accumulate in the next batch until it is full. A deeper pipeline would produce smaller batches, whose
+cost is mostly fixed overhead.
+"""
 
 WAITERS_MAX = 50_000
-"""Requests and reads that wait for a commit; beyond it the answer is a refusal (BUSY)."""
+"""Maximum number of requests and reads waiting for a commit. Further ones are refused with BUSY."""
 
 STASH_FRAMES_MAX = 64
-"""Frames that arrived ahead of a gap, kept until the gap is filled."""
+"""Maximum number of out-of-order frames buffered until the gap before them is filled."""
 
 FETCH_BYTES_MAX = 1 << 20
-"""Batch bytes in one answer to a FETCH; one batch is always sent, whatever its size."""
+"""Maximum batch bytes in a reply to a FETCH. At least one batch is always sent, whatever its size."""
 
 FETCH_BATCHES_MAX = 256
-"""Batches in one answer to a FETCH."""
+"""Maximum number of batches in a reply to a FETCH."""
 
 JOIN_WINDOW_BATCHES = 8
-"""A follower may become pending if it has acknowledged all but this many batches (R4)."""
+"""A follower may become a pending in-sync member once it is at most this many batches behind (R4)."""
 
 MEMBERS_MAX = 7
-"""Data nodes of one cluster."""
+"""Maximum number of data nodes in a cluster."""
 
 REPLAY_EVENTS_PER_TURN = 1_000
-"""Events that a node applies in one turn while it rebuilds its state. Its loop must go on to send acknowledgements and
-heartbeats."""
+"""Events applied per loop iteration during replay, so that the node keeps sending acknowledgements and heartbeats."""
 
 FED_EVENTS_PER_TURN = 20_000
-"""Events that read models get in one turn. There are that many only at a start after a crash."""
+"""Maximum number of events passed to read models per loop iteration. Only a restart after a crash reaches it."""
 
 DUE_EVENTS_PER_BATCH = 16
-"""Expiries that a batch takes before its requests, which have to wait for them. It takes as many more as the batch
-before had requests, so that expiries keep pace with new holds."""
+"""Base number of expiry events placed at the start of a batch, where they delay its requests.
+
+A batch takes one more for each request in the previous batch, so that expiries keep pace with new holds.
+"""
 
 SEQ_MAX = 1 << 48
-"""Events of one log that a checkpoint can speak of: a million a second for nine years."""
+"""Highest sequence number allowed in a checkpoint: a million events per second for nine years."""
 
 EPOCH_MAX = 1 << 32
-"""Epochs that a checkpoint can speak of: each is a change of role."""
+"""Highest epoch allowed in a checkpoint. Each epoch is one role change."""
 
 NAME_CHARS_MAX = 64
-"""A node's name, its incarnation, a cluster's id."""
+"""Maximum length of a node name, an incarnation id or a cluster id."""
 
 CHECKPOINT_BYTES_MAX = 1_024
-"""An encoded checkpoint with its signature; three of the longest names fit."""
+"""Maximum size of an encoded checkpoint with its signature. Leaves room for three names of maximum length."""

@@ -1,7 +1,7 @@
-"""msgpack that others wrote: nothing is built before everything it promises is known to be there.
+"""Decode untrusted msgpack, checking that all declared values are present before allocating any.
 
-A header of five bytes can promise four thousand million values, and one promise may stand within the other: a reader
-that makes room for each is at the mercy of a frame that holds nothing else.
+A five-byte header can declare four billion elements, and such headers can be nested. A decoder that preallocates for
+each header would let a tiny frame exhaust memory.
 """
 
 from __future__ import annotations
@@ -12,19 +12,22 @@ import msgpack
 
 
 def check_whole(data: bytes) -> None:
-    """Walk over one msgpack value without building it. Raises ValueError if the bytes end before it does, or go on."""
+    """Check that `data` is exactly one msgpack value, without decoding it. Raise `ValueError` otherwise."""
     unpacker = msgpack.Unpacker(max_buffer_size=max(len(data), 1))
     unpacker.feed(data)
     try:
         unpacker.skip()
     except msgpack.OutOfData:
-        raise ValueError("it promises more than it holds") from None
+        raise ValueError("truncated msgpack value") from None
     if unpacker.tell() != len(data):
-        raise ValueError("bytes follow it")
+        raise ValueError("trailing bytes after the msgpack value")
 
 
 def unpack_whole(data: bytes) -> Any:
-    """One msgpack value, arrays as tuples; a map may only be empty. Raises ValueError and nothing else. Nesting is
-    what msgpack allows: printing or comparing what came may exceed what Python allows."""
+    """Decode one msgpack value, with arrays as tuples. Only empty maps are allowed.
+
+    Raise `ValueError`, and no other exception, for invalid input. The result may be nested as deeply as msgpack allows,
+    so printing or comparing it can exceed Python's recursion limit.
+    """
     check_whole(data)
     return msgpack.unpackb(data, use_list=False, max_map_len=0)

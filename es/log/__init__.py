@@ -1,1 +1,1 @@
-"""Durable storage of commit batches: one contract (base), two stores (memory, lmdb_log)."""
+"""Durable storage of commit batches: the interface (`base`) and two implementations (`memory`, `lmdb_log`)."""

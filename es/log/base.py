@@ -1,8 +1,7 @@
-"""What every event log must do. `tests/contract` runs one suite against each store.
+"""The event log interface. `tests/contract` runs the same suite against each implementation.
 
-A log is a gap-free chain of commit batches from sequence number 1, plus the few records a data node
-must not forget. Writes come from one thread (the writer), reads from any; a read sees only what a
-finished write made durable.
+A log is a gap-free chain of commit batches starting at sequence number 1, plus a few named records that a data node
+must keep across restarts. One thread writes and any thread may read. Reads see only completed, durable writes.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from es.codec import GENESIS_HASH, Batch, Stamp
 
 
 class Head(NamedTuple):
-    """The end of a chain of batches: last sequence number, epoch, hash and time of its last batch."""
+    """The end of a chain: the last sequence number, and the epoch, hash and timestamp of the last batch."""
 
     seq: int
     epoch: int
@@ -29,8 +28,11 @@ EMPTY = Head(0, 0, GENESIS_HASH, 0)
 
 @dataclass(slots=True, frozen=True)
 class Identity:
-    """The node that a directory belongs to. `incarnation` is drawn when the directory is created: a wiped disk is
-    a new incarnation and is no longer the node that the register may name."""
+    """The cluster and node that own a data directory.
+
+    `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new one, so the witness's
+    register no longer recognizes it as the same member.
+    """
 
     cluster_id: str
     node: str
@@ -39,13 +41,13 @@ class Identity:
 
 @dataclass(slots=True, frozen=True)
 class Write:
-    """One atomic, durable write: all of it is on disk when `EventLog.write` returns, or none of it.
+    """An atomic, durable write: when `EventLog.write` returns, either all of it is on disk or none of it is.
 
-    truncate_after  remove every batch after this sequence number first (R8); None removes nothing.
-                    The caller has exported what it removes.
-    batches         append these; the first one continues the chain, each one the one before.
-    commit_seq      highest sequence number known to be committed; never falls below what is stored.
-    records         small named values (`promised`, `proposed`, `register`), replaced whole.
+    truncate_after  first remove every batch after this sequence number (R8); None removes nothing.
+                    The caller must already have exported the removed batches.
+    batches         batches to append; each must continue the chain.
+    commit_seq      highest sequence number known to be committed; the stored value never decreases.
+    records         small named values (`promised`, `proposed`, `register`), each replaced as a whole.
     """
 
     batches: Sequence[Batch] = ()
@@ -55,8 +57,10 @@ class Write:
 
 
 class EventLog(ABC):
-    """A durable chain of batches. Opening one verifies nothing beyond its own structure: see
-    es.log.verify, which a node runs before it serves."""
+    """A durable chain of batches.
+
+    Opening a log checks only its basic structure. A node runs `es.log.verify` before it serves.
+    """
 
     @property
     @abstractmethod
@@ -64,44 +68,49 @@ class EventLog(ABC):
 
     @abstractmethod
     def head(self) -> Head:
-        """End of the durable chain; `EMPTY` for a new log."""
+        """Return the end of the durable chain, or `EMPTY` for a new log."""
 
     @abstractmethod
     def commit_seq(self) -> int:
-        """Highest sequence number stored as committed; 0 for a new log. At most `head().seq`."""
+        """Return the stored commit point: 0 for a new log, and never more than `head().seq`."""
 
     @abstractmethod
     def record(self, name: str) -> bytes | None:
-        """A named value as last written."""
+        """Return the latest value of a named record, or None if it was never written."""
 
     @abstractmethod
     def write(self, write: Write) -> Head:
-        """Apply `write` atomically and durably; give the new head.
+        """Apply `write` atomically and durably, and return the new head.
 
-        AssertionError if a batch does not continue the chain (an invariant of ours: nothing was
-        written). LogWriteFailed if the disk refused; the log is unusable from then on.
+        Raise `AssertionError`, without writing anything, if a batch does not continue the chain. Raise `LogWriteFailed`
+        on a disk error, after which the log is unusable.
         """
 
     @abstractmethod
     def batch_at(self, seq: int) -> Batch | None:
-        """The batch that holds `seq`, or None past the head or below 1. Raises LogDamaged if its
-        bytes cannot be decoded."""
+        """Return the batch that contains `seq`, or None if `seq` is out of range.
+
+        Raise `LogDamaged` if the batch cannot be decoded.
+        """
 
     def stamp_at(self, seq: int) -> Stamp | None:
-        """The stamp of that batch; it may be had without decoding it."""
+        """Return the stamp of the batch that contains `seq`. Implementations may avoid decoding the whole batch."""
         batch = self.batch_at(seq)
         return None if batch is None else batch.stamp
 
     @abstractmethod
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
-        """Batches in order, from the one that holds `from_seq` (none past the head), as of the call
-        or later; a concurrent truncation ends the iteration. Checks that each continues the one
-        before; raises LogDamaged if not. Does not pin storage between two items for longer than it must."""
+        """Yield batches in order, starting with the one that contains `from_seq`.
+
+        Yield nothing if `from_seq` is past the head. Batches appended during the iteration may be included, and a
+        concurrent truncation ends it. Raise `LogDamaged` if a batch does not continue the previous one. Storage is
+        pinned between items no longer than necessary.
+        """
 
     @abstractmethod
     def bytes_used(self) -> int:
-        """Bytes of batches stored (an estimate is good enough for a metric)."""
+        """Return the approximate size of the stored batches, for metrics."""
 
     @abstractmethod
     def close(self) -> None:
-        """Release the store; idempotent."""
+        """Close the log. Safe to call more than once."""

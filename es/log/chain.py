@@ -1,4 +1,4 @@
-"""The rules of a chain of batches, as every store enforces them."""
+"""Chain validation shared by all log implementations."""
 
 from __future__ import annotations
 
@@ -11,26 +11,28 @@ from es.log.base import EMPTY, Head, Write
 
 
 def head_of(batch: Batch) -> Head:
-    """The end of a chain after `batch`."""
+    """Return the head of a chain that ends with `batch`."""
     return Head(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
 
 
 def broken_link(head: Head, batch: Batch) -> str | None:
-    """Why `batch` cannot follow `head`, or None if it does (I2, I3, R13). Equal epochs and equal
-    times may follow one another; lower ones may not."""
+    """Return the reason why `batch` cannot follow `head`, or None if it can (I2, I3, R13).
+
+    Epochs and timestamps may repeat but must not decrease.
+    """
     if batch.first_seq != head.seq + 1:
         return f"seq {batch.first_seq} follows seq {head.seq}"
     if batch.prev_hash != head.hash:
         return f"the batch at seq {batch.first_seq} names another predecessor ({batch.prev_hash.hex()[:16]})"
     if batch.epoch < head.epoch:
-        return f"the epoch falls from {head.epoch} to {batch.epoch} at seq {batch.first_seq}"
+        return f"the epoch decreases from {head.epoch} to {batch.epoch} at seq {batch.first_seq}"
     if batch.ts_us < head.ts_us:
-        return f"time falls from {head.ts_us} to {batch.ts_us} µs at seq {batch.first_seq}"
+        return f"the timestamp decreases from {head.ts_us} to {batch.ts_us} µs at seq {batch.first_seq}"
     return None
 
 
 def extend(head: Head, batches: Sequence[Batch]) -> Head:
-    """The head after `batches`. AssertionError if one does not continue the chain."""
+    """Return the head after appending `batches`. Raise `AssertionError` if a batch does not continue the chain."""
     for batch in batches:
         broken = broken_link(head, batch)
         assert broken is None, broken
@@ -39,17 +41,16 @@ def extend(head: Head, batches: Sequence[Batch]) -> Head:
 
 
 class Durable(NamedTuple):
-    """What a store keeps in memory: the end of its chain, its commit point and its records."""
+    """The durable state that a log caches in memory: its head, commit point and records."""
 
     head: Head = EMPTY
     commit_seq: int = 0
     records: Mapping[str, bytes] = MappingProxyType({})
 
     def after(self, write: Write, kept: Head) -> Durable:
-        """This state once `write` is durable; `kept` is the head that its truncation leaves.
+        """Return the state after `write`. `kept` is the head that remains after the write's truncation.
 
-        AssertionError if the write breaks the chain, cuts committed batches off (I4) or commits what
-        is not there.
+        Raise `AssertionError` if the write breaks the chain, removes committed batches (I4) or commits past the head.
         """
         assert kept.seq >= self.commit_seq, f"truncating to seq {kept.seq} below the commit point {self.commit_seq}"
         head = extend(kept, write.batches)

@@ -1,13 +1,13 @@
-"""Signed checkpoints: what a node says, once and for good, about where its committed log stood.
+"""Signed checkpoints: a node's permanent statement that its log was committed up to a given position.
 
     data      = [format, cluster_id, node, incarnation, epoch, seq, hash, ts_us]     canonical msgpack
     signature = Ed25519 of "es checkpoint" NUL data
     encoded   = [data, signature]
 
-The hash is that of the batch that ends at `seq`, and covers everything before it. The chain alone
-shows a change only if the hashes were not computed again. A checkpoint that other nodes keep shows every change that
-was made without the node's key.
-Because what is committed stays so in every log of a cluster (I4), a checkpoint of one node holds for the logs of all.
+`hash` is the hash of the batch that ends at `seq`, so it covers all earlier events. The hash chain alone does not
+detect an attacker who recomputes the hashes. A checkpoint stored on other nodes detects any change made without the
+signer's key. Committed events are identical in every log of a cluster (I4), so one node's checkpoint applies to all of
+them.
 """
 
 from __future__ import annotations
@@ -28,14 +28,16 @@ from es.unpacking import unpack_whole
 FORMAT = 1
 SIGNATURE_BYTES = 64
 SIGNING_KEY_BYTES = 32
-"""Of a secret seed and of a public key alike."""
+"""Length of both an Ed25519 secret seed and a public key."""
 
 _DOMAIN = b"es checkpoint\0"
 
 
 class Checkpoint(NamedTuple):
-    """Everything up to `seq` is committed and durable on this node; the batch that ends there has this epoch, hash
-    and time (µs of log time)."""
+    """A statement that all events up to `seq` are committed and durable on a node.
+
+    `epoch`, `hash` and `ts_us` (log time in µs) are those of the batch that ends at `seq`.
+    """
 
     cluster_id: str
     node: str
@@ -47,84 +49,90 @@ class Checkpoint(NamedTuple):
 
 
 class SignedCheckpoint(NamedTuple):
-    """A checkpoint with the Ed25519 signature that stands under it, true or not (`is_signed_by`)."""
+    """A checkpoint with an Ed25519 signature that may or may not be valid. Check it with `is_signed_by`."""
 
     checkpoint: Checkpoint
     signature: bytes
 
 
 def checkpoint_at(identity: Identity, head: Head) -> Checkpoint:
-    """The checkpoint of a node that has committed and stored its log up to `head`, the end of a batch."""
+    """Return a checkpoint for a node whose log is committed and durable up to `head`."""
     return Checkpoint(
         identity.cluster_id, identity.node, identity.incarnation, head.epoch, head.seq, head.hash, head.ts_us
     )
 
 
 def sign(seed: bytes, checkpoint: Checkpoint) -> SignedCheckpoint:
-    """Sign with an Ed25519 seed of SIGNING_KEY_BYTES."""
+    """Sign a checkpoint with an Ed25519 seed of `SIGNING_KEY_BYTES` bytes."""
     return SignedCheckpoint(checkpoint, signature_of(_data(checkpoint), _DOMAIN, seed))
 
 
 def public_key(seed: bytes) -> bytes:
-    """The public key of an Ed25519 seed, SIGNING_KEY_BYTES."""
+    """Return the raw public key of an Ed25519 seed."""
     return Ed25519PrivateKey.from_private_bytes(seed).public_key().public_bytes_raw()
 
 
 def is_signed_by(signed: SignedCheckpoint, public_keys: Iterable[bytes]) -> bool:
-    """True if one of these Ed25519 public keys made the signature. The caller knows the owner of the keys."""
+    """Return whether the signature is valid for any of `public_keys`. The caller must pass the signer's keys."""
     return is_signature_of(signed.signature, _data(signed.checkpoint), _DOMAIN, public_keys)
 
 
 def encode(signed: SignedCheckpoint) -> bytes:
-    """For the wire and for files; at most CHECKPOINT_BYTES_MAX."""
+    """Encode a signed checkpoint for sending or storage, in at most `CHECKPOINT_BYTES_MAX` bytes."""
     packed: bytes = msgpack.packb((_data(signed.checkpoint), signed.signature))
     return packed
 
 
 def decode(encoded: bytes) -> SignedCheckpoint:
-    """The signed checkpoint of these bytes, which are its only encoding; its signature is not checked.
-    Raises RemoteProtocolError and nothing else."""
+    """Decode a signed checkpoint without verifying its signature.
+
+    Raise `RemoteProtocolError`, and no other exception, if the bytes are malformed or not canonical.
+    """
     if len(encoded) > CHECKPOINT_BYTES_MAX:
-        raise RemoteProtocolError(f"a checkpoint of {len(encoded)} bytes exceeds the bound")
+        raise RemoteProtocolError(f"a checkpoint of {len(encoded)} bytes exceeds the size limit")
     try:
         data, signature = _unpacked(encoded)
-        form, *fields = _unpacked(data)
+        format_version, *fields = _unpacked(data)
         signed = SignedCheckpoint(Checkpoint(*fields), signature)
-        if form != FORMAT or not _is_well_formed(signed) or encode(signed) != encoded:
-            raise ValueError("a field is out of range or in another encoding")
+        if format_version != FORMAT or not _is_well_formed(signed) or encode(signed) != encoded:
+            raise ValueError("a field is out of range or not encoded canonically")
     except (ValueError, TypeError, OverflowError) as error:
         raise RemoteProtocolError(f"not a signed checkpoint: {error}") from None
     return signed
 
 
 def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
-    """What `log` cannot explain of a checkpoint that was truly signed, in one sentence; None if they agree, or if the
-    log does not reach it and need not: only the very directory that signed must hold what it signed.
+    """Describe how `log` conflicts with a checkpoint whose signature is valid, or return None if it does not.
 
-    Raises LogDamaged where the log cannot be read."""
-    own, signer = log.identity, f"server {checkpoint.node}"
-    if checkpoint.cluster_id != own.cluster_id:
-        return f"{signer} of cluster {checkpoint.cluster_id!r} signed it, but the log is of cluster {own.cluster_id!r}"
+    A log that ends before the checkpoint is in conflict only if it is the same data directory that signed it. Raise
+    `LogDamaged` if the log cannot be read.
+    """
+    identity, signer = log.identity, f"server {checkpoint.node}"
+    if checkpoint.cluster_id != identity.cluster_id:
+        return (
+            f"the checkpoint was signed by {signer} of cluster {checkpoint.cluster_id!r}, "
+            f"but the log belongs to cluster {identity.cluster_id!r}"
+        )
     head = log.head()
     if checkpoint.seq > head.seq:
-        if (checkpoint.node, checkpoint.incarnation) != (own.node, own.incarnation):
+        if (checkpoint.node, checkpoint.incarnation) != (identity.node, identity.incarnation):
             return None
         return (
             f"the log ends at seq {head.seq}, but {signer} had signed seq {checkpoint.seq}: "
-            "its tail is cut or the node was rolled back"
+            "the log was truncated or the node was rolled back"
         )
     batch = log.batch_at(checkpoint.seq)
     if batch is None:
-        return f"the log holds nothing at seq {checkpoint.seq}, which {signer} had signed"
+        return f"the log has no event at seq {checkpoint.seq}, which {signer} had signed"
     if batch.last_seq != checkpoint.seq:
         return (
             f"{signer} had signed seq {checkpoint.seq} as the end of a batch, but the log's batch there goes "
-            f"from {batch.first_seq} to {batch.last_seq}: its history is another one"
+            f"from {batch.first_seq} to {batch.last_seq}: the histories differ"
         )
     if batch.hash != checkpoint.hash:
         return (
             f"the log's hash at seq {checkpoint.seq} is {batch.hash.hex()[:16]}, but {signer} had signed "
-            f"{checkpoint.hash.hex()[:16]}: its history is another one"
+            f"{checkpoint.hash.hex()[:16]}: the histories differ"
         )
     return None
 
@@ -136,7 +144,7 @@ def _data(checkpoint: Checkpoint) -> bytes:
 
 def _unpacked(data: Any) -> Any:
     if type(data) is not bytes:
-        raise ValueError("bytes are expected")
+        raise ValueError("expected bytes")
     return unpack_whole(data)
 
 

@@ -1,4 +1,4 @@
-"""A lock that lets only one process write to a data directory. LMDB itself would allow a second one."""
+"""A lock that allows only one process to write to a data directory. LMDB itself would allow several."""
 
 from __future__ import annotations
 
@@ -15,28 +15,30 @@ TRY_AGAIN_S = 0.02
 
 
 class DirectoryLock:
-    """An exclusive lock on a directory, held until `release` or the end of the process (the kernel
-    lets go of it even after SIGKILL). Its file names the holder's process id."""
+    """An exclusive lock on a directory, held until `release` or process exit (even by SIGKILL).
+
+    The lock file contains the holder's process id.
+    """
 
     def __init__(self, path: Path) -> None:
-        """Take the lock at once. Raises LogInUse with the holder's process id."""
+        """Acquire the lock without waiting. Raise `LogInUse`, naming the holder's process id, if it is taken."""
         self._fd = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         if not is_taken(self._fd, 0.0):
             holder = os.pread(self._fd, 32, 0).decode(errors="replace").strip() or "unknown"
             self.release()
             raise LogInUse(f"{path} is in use by process {holder}") from None
-        with suppress(OSError):  # on a full disk the log can still be read: the lock itself stands
+        with suppress(OSError):  # the lock is held even if a full disk rejects the pid, so the log stays readable
             os.ftruncate(self._fd, os.pwrite(self._fd, b"%d\n" % os.getpid(), 0))
 
     def release(self) -> None:
-        """Let go; idempotent."""
+        """Release the lock. Safe to call more than once."""
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1
 
 
 def is_taken(descriptor: int, within_s: float) -> bool:
-    """Take the exclusive lock on an open file or directory; False if another process has it for longer than that."""
+    """Try for up to `within_s` seconds to lock an open file or directory exclusively. Return True on success."""
     deadline_s = time.monotonic() + within_s
     while True:
         try:
@@ -50,9 +52,12 @@ def is_taken(descriptor: int, within_s: float) -> bool:
 
 
 def holder_of(path: Path) -> int | None:
-    """The id of the process that holds the lock on a directory. None: no process does, or it is another user's and
-    cannot be looked at. The lock's file names the process. It must have this file open, too, because another process
-    may have its id by now. This does not try the lock, so that a process that starts at this moment gets it."""
+    """Return the id of the process that holds a directory's lock.
+
+    Return None if there is no holder, or if it belongs to another user and cannot be inspected. The process named in
+    the lock file counts only if it has that file open, because process ids are reused. This function never takes the
+    lock, so it cannot make a starting process fail.
+    """
     with suppress(OSError, ValueError):
         file = path / LOCK_FILE
         status, pid = file.stat(), int(file.read_bytes())
@@ -64,7 +69,10 @@ def holder_of(path: Path) -> int | None:
 
 
 def is_free(path: Path) -> bool:
-    """Whether certainly no process holds the lock on a directory. Another user's process cannot be looked at."""
+    """Return True only if no process holds a directory's lock.
+
+    Return False if the lock file names another user's process, which cannot be inspected.
+    """
     try:
         pid = int((path / LOCK_FILE).read_bytes())
         os.listdir(f"/proc/{pid}/fd")

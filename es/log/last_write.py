@@ -1,11 +1,11 @@
-"""The number of the last durable write, kept in a file of its own beside the log.
+"""A counter of durable writes, kept in a separate file to detect an LMDB rollback.
 
-LMDB keeps two roots and serves the newer one it can read. If that one's page goes bad in the right place, or an
-old copy of it comes back, LMDB serves the older root without a word: a whole log that ends one write early, as
-after an interrupted write. This number tells the two apart, because it is written only once a write is durable.
+LMDB keeps two root pages and uses the newer readable one. If that page is corrupted or replaced by an old copy, LMDB
+silently falls back to the older root. The log is then consistent but one write short, just as after an interrupted
+write. The counter distinguishes the two cases because it is updated only after a write is durable.
 
-It is never flushed. After a power cut it may be an older number or none, which proves nothing;
-a number above the log's own is proof that the log has lost what it had made durable.
+The file is never flushed. After a power failure it may be stale or missing, which proves nothing. A value higher than
+the log's own count proves that the log has lost a durable write.
 """
 
 from __future__ import annotations
@@ -19,35 +19,35 @@ from pathlib import Path
 LAST_WRITE_FILE = "last_write"
 
 _number = struct.Struct(">Q")
-_SEAL_BYTES = 32
+_CHECKSUM_BYTES = 32
 
 
 class LastWrite:
-    """The file of one log, open to be written by the log's one writer."""
+    """Update a log's write counter file. Only the log's writer uses this class."""
 
     def __init__(self, path: Path) -> None:
-        """Open it in the log's directory; made if missing. OSError if it can not be."""
+        """Open the file in the log directory `path`, creating it if necessary. Raise `OSError` on failure."""
         self._fd = os.open(path / LAST_WRITE_FILE, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
     def note(self, number: int) -> None:
-        """Write `number` is durable. The log does not depend on this: where it fails, less can be proven."""
+        """Record that write `number` is durable. Errors are ignored, since they only weaken rollback detection."""
         with suppress(OSError):
             os.pwrite(self._fd, _sealed(number), 0)
 
     def close(self) -> None:
-        """Release the file; call once."""
+        """Close the file. Call this only once."""
         os.close(self._fd)
 
 
 def last_write(path: Path) -> int:
-    """The number noted last in the directory of a log; 0 if none can be read."""
+    """Return the write counter stored in the log directory `path`, or 0 if it is missing or invalid."""
     try:
         stored = (path / LAST_WRITE_FILE).read_bytes()
     except OSError:
         return 0
-    if len(stored) != _SEAL_BYTES + _number.size:
+    if len(stored) != _CHECKSUM_BYTES + _number.size:
         return 0
-    (number,) = _number.unpack(stored[_SEAL_BYTES:])
+    (number,) = _number.unpack(stored[_CHECKSUM_BYTES:])
     return int(number) if _sealed(number) == stored else 0
 
 

@@ -1,22 +1,22 @@
-"""The durable event log on LMDB. The only module that imports lmdb.
+"""The durable event log, stored in LMDB. This is the only module that imports lmdb.
 
-    <path>/data.mdb     batches   big-endian first_seq -> sealed batch bytes
-                        meta      name -> sealed value: format, identity, head, commit_seq, writes, records
-    <path>/lock.mdb     LMDB's own table of readers
-    <path>/last_write   how many writes were durable (es.log.last_write)
-    <path>/holder.lock  who writes here (es.log.directory_lock)
+    <path>/data.mdb     batches   big-endian first_seq -> hash + batch bytes
+                        meta      name -> hash + value: format, identity, head, commit_seq, writes, records
+    <path>/lock.mdb     LMDB's reader table
+    <path>/last_write   number of durable writes (es.log.last_write)
+    <path>/holder.lock  the writer's lock and process id (es.log.directory_lock)
 
-py-lmdb 3 has two engines, LMDB 0.9 and 1.0. Neither reads the files of the other one. Logs are files of 0.9
-(`lib_version=0`).
+py-lmdb 3 bundles LMDB 0.9 and 1.0, whose file formats are incompatible. Logs use 0.9 (`lib_version=0`).
 
-LMDB keeps no checksums: most flipped bits would be silent. So every stored value is sealed, that is
-preceded by the SHA-256 of itself (of a batch: its hash in the chain), and no read skips the check.
-LMDB commits by page writes, fdatasync, then one synchronous write of a meta page; py-lmdb lets go of
-the GIL for all of that, so a commit in the writer thread does not hold the loop up (R9).
+LMDB has no checksums, so most flipped bits would go unnoticed. Every stored value is therefore prefixed with a SHA-256
+checksum (for a batch, its hash in the chain), which every read verifies.
 
-The map never reaches past the end of the file, and the file grows by durable zeros before the map does
-(es.durability). So a commit only writes over what is durable: it does not depend on the file system's
-journal, which may lie about its end, and does not wait for it either.
+An LMDB commit writes pages, calls fdatasync and then writes one meta page synchronously. py-lmdb releases the GIL
+throughout, so a commit in the writer thread does not block the event loop (R9).
+
+The memory map never extends past the end of the file, and the file is extended with durable zeros before the map grows
+(`es.durability`). A commit therefore only overwrites durable blocks. It neither waits for nor depends on the file
+system's journal, which can falsely report that a new file size is durable.
 """
 
 from __future__ import annotations
@@ -50,42 +50,45 @@ FORMAT = b"1"
 DATA_FILE = "data.mdb"
 _LOCK_FILE = "lock.mdb"
 _LOCK_FILE_BYTES = 8_192
-"""What LMDB makes of it for its usual 126 readers."""
+"""Size of LMDB's lock file with the default 126 reader slots."""
 
 FIRST_BYTES = 16 * mmap.PAGESIZE
-"""What a new log takes on the disk: LMDB's pages are as large as the system's. Full, it doubles, or grows by as much as
-a write that is larger needs."""
+"""Initial size of the data file. LMDB uses the system's page size.
+
+A full file doubles, or grows by the size of the current write if that is larger.
+"""
 GROWTH_BYTES = 1 << 20
-"""It doubles by no more than this, so that growing is no stall."""
+"""Cap on each doubling step, so that growing the file does not stall the writer."""
 MAP_BYTES_MAX = 1 << 40
-"""A log does not grow beyond this."""
+"""Maximum size of a log."""
 CHUNK_BATCHES_MAX = 256
 CHUNK_BYTES_MAX = 1 << 20
-"""What an iteration copies in one read transaction; a transaction pins the pages it sees."""
+"""Limits on how much an iteration copies per read transaction, because an open transaction pins pages."""
 
-_FORBIDDEN = frozenset({EACCES, EPERM})
-_RECORD = b"record/"
+_PERMISSION_ERRNOS = frozenset({EACCES, EPERM})
+_RECORD_PREFIX = b"record/"
 _WRITES = b"writes"
 _key = struct.Struct(">Q")
 _Read = TypeVar("_Read", Batch, Stamp)
-_Begun = TypeVar("_Begun")
+_Result = TypeVar("_Begun")
 
 
 class LmdbLog(EventLog):
-    """A log in a directory of its own, on a disk of its own (never NFS).
+    """An event log in a dedicated directory on a local disk (never NFS).
 
-    One process writes; any number of others may read with `open(..., readonly=True)`. A process that
-    forks after opening one keeps the directory locked for as long as the child lives: start children
-    afresh instead.
+    One process writes, and any number of others may read with `open(..., readonly=True)`. A child forked after opening
+    keeps the directory locked until it exits, so spawn child processes instead of forking.
     """
 
     @classmethod
     def create(cls, path: Path, identity: Identity) -> LmdbLog:
-        """Make an empty log in `path` (made too if missing) and open it. It appears whole and durable
-        or not at all. LogError if there is a log already, LogWriteFailed if it cannot be stored, LogInUse if another
-        process holds the directory."""
+        """Create an empty log in `path` atomically and durably, and open it. The directory is created if needed.
+
+        Raise `LogError` if a log already exists, `LogWriteFailed` if it cannot be stored, and `LogInUse` if another
+        process has locked the directory.
+        """
         path = Path(path)
-        parents = [made.parent for made in (path, *path.parents) if not made.exists()]
+        parents = [directory.parent for directory in (path, *path.parents) if not directory.exists()]
         try:
             path.mkdir(mode=0o700, parents=True, exist_ok=True)
             lock = DirectoryLock(path)
@@ -96,23 +99,23 @@ class LmdbLog(EventLog):
             for directory in (path, *parents):
                 flush_directory(directory)
         except (OSError, lmdb.Error) as error:
-            raise LogWriteFailed(f"no log can be created in {path}: {error}") from error
+            raise LogWriteFailed(f"could not create a log in {path}: {error}") from error
         return cls.open(path)
 
     @classmethod
     def open(cls, path: Path, *, readonly: bool = False) -> LmdbLog:
-        """Open the log in `path`, to write as its only holder or to read beside one.
+        """Open the log in `path` as its only writer or, with `readonly`, as a concurrent reader.
 
-        LogMissing if there is none, LogInUse if another holder writes, LogError if this program does
-        not know its format, LogDamaged if its first values contradict their seals or it has lost writes;
-        PermissionError, which names the file, if this user may not open it.
+        Raise `LogMissing` if there is no log, `LogInUse` if another process is writing, `LogError` for an unsupported
+        format, `LogDamaged` if the metadata fails its checksums or writes were lost, and `PermissionError` (with the
+        file name) if access is denied.
         """
         path = Path(path)
         data = path / DATA_FILE
         if not data.is_file():
             raise LogMissing(f"there is no log in {path}")
         file_bytes = data.stat().st_size
-        if file_bytes == 0:  # LMDB would make a new one of it
+        if file_bytes == 0:  # LMDB would silently initialize a new database
             raise damage_in(path, f"{DATA_FILE} is empty")
         lock = None
         try:
@@ -122,27 +125,28 @@ class LmdbLog(EventLog):
             if lock is not None:
                 lock.release()
             if isinstance(error, OSError) and not isinstance(error, PermissionError):
-                raise _cannot_be_opened(path, error, error.errno, readonly) from error
+                raise _open_error(path, error, error.errno, readonly) from error
             raise
 
     def __init__(self, path: Path, environment: lmdb.Environment, lock: DirectoryLock | None) -> None:
-        """Use `create` or `open`. `lock` is None for a reader."""
+        """Use `create` or `open` instead. `lock` is None for a reader."""
         self._path = path
         self._environment = environment
         self._lock = lock
         self._closed = False
         self._failure: str | None = None
-        # No read transaction may be live while the map moves. Readers are short; a commit does not take it.
+        # No read transaction may be open while the map is resized. Reads hold this lock briefly; commits do not take
+        # it.
         self._map_lock = threading.Lock()
-        durable_writes = last_write(path)  # read first: a writer beside this reader goes on
+        durable_writes = last_write(path)  # read first, because a concurrent writer may advance it
         try:
             self._open_databases()
             self._durable = self._load()
             self._writes = self._stored_writes()
             if self._writes < durable_writes:
-                raise self._damage(f"it has {self._writes} writes, of which {durable_writes} were durable")
+                raise self._damage(f"it contains only {self._writes} of {durable_writes} durable writes")
             if lock is not None:
-                self._fill_map()
+                self._preallocate_map()
             self._last_write = None if lock is None else LastWrite(path)
         except BaseException:
             environment.close()
@@ -153,16 +157,16 @@ class LmdbLog(EventLog):
         return self._identity
 
     def head(self) -> Head:
-        return self._now().head
+        return self._current_state().head
 
     def commit_seq(self) -> int:
-        return self._now().commit_seq
+        return self._current_state().commit_seq
 
     def record(self, name: str) -> bytes | None:
-        return self._now().records.get(name)
+        return self._current_state().records.get(name)
 
     def write(self, write: Write) -> Head:
-        assert self._lock is not None, "a log opened to be read is written to"
+        assert self._lock is not None, "cannot write to a log that was opened read-only"
         if self._failure is not None:
             raise LogWriteFailed(self._failure)
         kept = self._head_at(write.truncate_after)
@@ -217,7 +221,7 @@ class LmdbLog(EventLog):
         return stat["psize"] * (stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"])
 
     def newest_write(self) -> int:
-        """The number of the last write that LMDB has carried out. To ask costs next to nothing."""
+        """Return the id of the last committed LMDB transaction, or 0 if the log is closed. Cheap enough to poll."""
         with self._map_lock:
             return 0 if self._closed else int(self._environment.info()["last_txnid"])
 
@@ -233,8 +237,8 @@ class LmdbLog(EventLog):
 
     def _open_databases(self) -> None:
         try:
-            self._meta = self._in_whole_map(lambda: self._environment.open_db(b"meta", create=False))
-            self._batches = self._in_whole_map(lambda: self._environment.open_db(b"batches", create=False))
+            self._meta = self._retry_on_resize(lambda: self._environment.open_db(b"meta", create=False))
+            self._batches = self._retry_on_resize(lambda: self._environment.open_db(b"batches", create=False))
         except lmdb.NotFoundError:
             raise LogMissing(f"{self._path / DATA_FILE} is not an event log") from None
         except lmdb.Error as error:
@@ -242,19 +246,19 @@ class LmdbLog(EventLog):
         with self._reading() as txn:
             stored = self._meta_value(txn, b"format")
             if stored != FORMAT:
-                raise LogError(f"the log in {self._path} has format {stored!r}; this program knows {FORMAT!r}")
+                raise LogError(f"the log in {self._path} has format {stored!r}; this version supports {FORMAT!r}")
             names = (b"cluster_id", b"node", b"incarnation")
             self._identity = Identity(*(self._meta_value(txn, name).decode() for name in names))
 
-    def _fill_map(self) -> None:
-        """Begin as `_grow` goes on: all of the map is in the file, and durable even if a killed writer left it."""
+    def _preallocate_map(self) -> None:
+        """Make the file cover the whole map durably, as `_grow` does. A killed writer may have left it unflushed."""
         data, map_bytes = self._path / DATA_FILE, self._environment.info()["map_size"]
-        if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB has made room for a last page that is not there
+        if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB sized the map for a last page that is missing
             raise self._damage("its file ends long before its last page")
         preallocate(data, map_bytes)
 
-    def _now(self) -> Durable:
-        """What is durable now: known by heart to the writer, looked up by readers beside it."""
+    def _current_state(self) -> Durable:
+        """Return the current durable state. The writer caches it; readers load it from the database."""
         return self._load() if self._lock is None else self._durable
 
     def _load(self) -> Durable:
@@ -264,10 +268,10 @@ class LmdbLog(EventLog):
             with txn.cursor(self._batches) as cursor:
                 last = cursor.item() if cursor.last() else None
             with txn.cursor(self._meta) as cursor:
-                names = [name for name in cursor.iternext(values=False) if name.startswith(_RECORD)]
-            records = {name[len(_RECORD) :].decode(): self._meta_value(txn, name) for name in names}
+                names = [name for name in cursor.iternext(values=False) if name.startswith(_RECORD_PREFIX)]
+            records = {name[len(_RECORD_PREFIX) :].decode(): self._meta_value(txn, name) for name in names}
         if (EMPTY if last is None else head_of(self._decode(*last))) != head:
-            raise self._damage(f"its last batch is not the one it ended with, at seq {head.seq}")
+            raise self._damage(f"its last batch does not match the recorded head at seq {head.seq}")
         if commit_seq > head.seq:
             raise self._damage(f"its commit point {commit_seq} is past its head {head.seq}")
         return Durable(head, commit_seq, records)
@@ -275,11 +279,11 @@ class LmdbLog(EventLog):
     def _stored_writes(self) -> int:
         with self._reading() as txn:
             if txn.get(_WRITES, db=self._meta) is None:
-                return 0  # nothing was written to this log since writes are counted
+                return 0  # no write has happened since the counter was introduced
             return int(self._meta_value(txn, _WRITES))
 
     def _head_at(self, truncate_after: int | None) -> Head:
-        """The head that a truncation to `truncate_after` leaves; AssertionError inside a batch."""
+        """Return the head left by truncating after `truncate_after`, which must be a batch boundary."""
         if truncate_after is None or truncate_after >= self._durable.head.seq:
             return self._durable.head
         if truncate_after == 0:
@@ -295,18 +299,18 @@ class LmdbLog(EventLog):
                     while cursor.last() and _first_seq(cursor.key()) > kept.seq:
                         cursor.delete()
             for batch in write.batches:
-                # Out of order, put answers False and stores nothing: then the file is not what we know of it.
+                # put() returns False for an out-of-order key, which means the file differs from our cached state.
                 if not txn.put(_key.pack(batch.first_seq), batch.hash + batch.data, append=True, db=self._batches):
-                    raise self._damage(f"something is stored past its head, seq {kept.seq}")
-            _put_meta(txn, self._meta, _progress(durable, self._writes + 1))
-            _put_meta(txn, self._meta, [(_RECORD + name.encode(), value) for name, value in write.records])
+                    raise self._damage(f"unexpected data is stored past its head, seq {kept.seq}")
+            _put_meta(txn, self._meta, _position_meta(durable, self._writes + 1))
+            _put_meta(txn, self._meta, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
 
     def _grow(self, full: lmdb.MapFullError, write: Write) -> None:
         size = self._environment.info()["map_size"]
         map_bytes = size + max(min(size, GROWTH_BYTES), _whole_pages(sum(len(batch.data) for batch in write.batches)))
         if map_bytes > MAP_BYTES_MAX:
             raise self._fail(full) from full
-        self._environment.reader_check()  # a reader that was killed pins pages until it is cleared
+        self._environment.reader_check()  # a killed reader pins pages until its slot is cleared
         try:
             preallocate(self._path / DATA_FILE, map_bytes)
         except OSError as error:
@@ -320,21 +324,20 @@ class LmdbLog(EventLog):
 
     @contextmanager
     def _reading(self) -> Iterator[lmdb.Transaction[bytes]]:
-        """A short read transaction. What LMDB says of it is damage, unless a write failed before."""
+        """Open a short read transaction. LMDB errors become `LogDamaged`, or `LogWriteFailed` after a failed write."""
         with self._map_lock:
             if self._closed:
                 raise LogError(f"the log in {self._path} is closed")
             try:
-                with self._in_whole_map(self._environment.begin) as txn:
+                with self._retry_on_resize(self._environment.begin) as txn:
                     yield txn
             except lmdb.Error as error:
                 if self._failure is not None:
                     raise LogWriteFailed(self._failure) from error
                 raise self._damage(str(error)) from error
 
-    def _in_whole_map(self, begin: Callable[[], _Begun]) -> _Begun:
-        """What `begin` gives. If the writing process has grown the map, adopt its size first. It may grow again before
-        this process has its next turn."""
+    def _retry_on_resize(self, begin: Callable[[], _Result]) -> _Result:
+        """Call `begin`, adopting the new map size and retrying whenever the writer process has grown the map."""
         while True:
             try:
                 return begin()
@@ -342,13 +345,15 @@ class LmdbLog(EventLog):
                 self._environment.set_mapsize(0)
 
     def _chunk(self, from_seq: int, after: Batch | None) -> Sequence[tuple[bytes, bytes]]:
-        """Stored items from the batch that holds `from_seq`, or from the one after `after` if that is
-        still stored (a truncation may have taken it: then nothing follows)."""
+        """Return the next stored items, starting after the batch `after` or, if that is None, at `from_seq`.
+
+        The result is empty if a truncation has removed `after`.
+        """
         chunk: list[tuple[bytes, bytes]] = []
         size = 0
         with self._reading() as txn, txn.cursor(self._batches) as cursor:
             if after is None:
-                more = self._seek_holder(cursor, from_seq)
+                more = self._seek_containing(cursor, from_seq)
             else:
                 more = cursor.set_key(_key.pack(after.first_seq))
                 more = more and cursor.value()[:HASH_BYTES] == after.hash and cursor.next()
@@ -358,8 +363,8 @@ class LmdbLog(EventLog):
                 more = cursor.next()
         return chunk
 
-    def _seek_holder(self, cursor: lmdb.Cursor[bytes], seq: int) -> bool:
-        """Go to the batch that holds `seq`; False if `seq` is past all of them. A chain has no holes."""
+    def _seek_containing(self, cursor: lmdb.Cursor[bytes], seq: int) -> bool:
+        """Move to the batch that contains `seq`. Return False if `seq` is past the end; raise `LogDamaged` on a gap."""
         if _seek(cursor, seq) and self._decode(*cursor.item()).last_seq >= seq:
             return True
         if cursor.last() and _first_seq(cursor.key()) > seq:
@@ -370,7 +375,7 @@ class LmdbLog(EventLog):
         return self._checked(decode_batch, key, value)
 
     def _checked(self, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
-        """What `read` makes of a batch as it is stored. Raises LogDamaged."""
+        """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
         try:
             found = read(value[HASH_BYTES:])
         except RemoteProtocolError as error:
@@ -382,11 +387,11 @@ class LmdbLog(EventLog):
         return found
 
     def _meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
-        sealed = txn.get(name, db=self._meta)
-        if sealed is None:
+        stored = txn.get(name, db=self._meta)
+        if stored is None:
             raise self._damage(f"its {name.decode()} is missing")
-        value = sealed[HASH_BYTES:]
-        if _seal(name, value) != sealed[:HASH_BYTES]:
+        value = stored[HASH_BYTES:]
+        if _checksum(name, value) != stored[:HASH_BYTES]:
             raise self._damage(f"its {name.decode()} contradicts its hash")
         return value
 
@@ -395,14 +400,16 @@ class LmdbLog(EventLog):
 
 
 def damage_in(path: Path, what: str) -> LogDamaged:
-    """The one sentence in which damage is reported, not yet raised."""
+    """Return a `LogDamaged` exception with the standard message for the log in `path`."""
     return LogDamaged(f"the log in {path} is damaged: {what}")
 
 
 def structural_damage(path: Path) -> Sequence[str]:
-    """What py-lmdb's own checker finds wrong with the pages of the log in `path`; empty if nothing.
-    Reads the file without LMDB's engine, so it cannot crash. No process may write meanwhile. LogMissing
-    if there is no file."""
+    """Return the page-level problems that py-lmdb's checker finds in the log in `path`.
+
+    The checker parses the file without the LMDB engine, so a damaged file cannot crash it. No process may write during
+    the check. Raise `LogMissing` if there is no data file.
+    """
     try:
         problems: list[str] = lmdb.verify.verify(str(path))  # type: ignore[no-untyped-call]
     except FileNotFoundError:
@@ -416,7 +423,7 @@ def _build(path: Path, identity: Identity) -> None:
     if (path / DATA_FILE).exists():
         raise LogError(f"there is a log in {path} already")
     building = path / "building"
-    shutil.rmtree(building, ignore_errors=True)  # left by a creation that was interrupted
+    shutil.rmtree(building, ignore_errors=True)  # left over from an interrupted attempt
     building.mkdir(mode=0o700)
     with _open_environment(building, False, FIRST_BYTES) as environment:
         meta = environment.open_db(b"meta")
@@ -426,12 +433,12 @@ def _build(path: Path, identity: Identity) -> None:
             (b"cluster_id", identity.cluster_id.encode()),
             (b"node", identity.node.encode()),
             (b"incarnation", identity.incarnation.encode()),
-            *_progress(Durable(), 0),
+            *_position_meta(Durable(), 0),
         )
         with environment.begin(write=True) as txn:
             _put_meta(txn, meta, values)
     preallocate(building / DATA_FILE, FIRST_BYTES)
-    (path / LAST_WRITE_FILE).unlink(missing_ok=True)  # it spoke of another log
+    (path / LAST_WRITE_FILE).unlink(missing_ok=True)  # the counter belongs to a previous log
     os.rename(building / DATA_FILE, path / DATA_FILE)
     shutil.rmtree(building)
 
@@ -453,25 +460,25 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
         raise damage_in(path, str(error)) from error
     except lmdb.Error as error:
         if not (readonly and error.code == EACCES):
-            raise _cannot_be_opened(path, error, error.code, readonly) from error
+            raise _open_error(path, error, error.code, readonly) from error
         try:
-            opened = environment(lock=False)  # LMDB's table of readers may not be written: read as a guest
+            opened = environment(lock=False)  # no write access to the reader table: read without locking
         except lmdb.Error as forbidden:
-            raise _cannot_be_opened(path, forbidden, forbidden.code, readonly) from forbidden
+            raise _open_error(path, forbidden, forbidden.code, readonly) from forbidden
     if not readonly:
         opened.reader_check()
     return opened
 
 
-def _cannot_be_opened(path: Path, why: object, number: int | None, readonly: bool) -> LogError | PermissionError:
-    if number in _FORBIDDEN:  # nothing follows for the log itself
-        return PermissionError(number, os.strerror(number), str(path / DATA_FILE))
-    refused = LogWriteFailed if not readonly and number in DISK_REFUSES else LogError
-    return refused(f"the log in {path} cannot be opened: {why}")
+def _open_error(path: Path, reason: object, error_number: int | None, readonly: bool) -> LogError | PermissionError:
+    if error_number in _PERMISSION_ERRNOS:  # a permission error says nothing about the state of the log
+        return PermissionError(error_number, os.strerror(error_number), str(path / DATA_FILE))
+    error_class = LogWriteFailed if not readonly and error_number in DISK_REFUSES else LogError
+    return error_class(f"the log in {path} cannot be opened: {reason}")
 
 
 def _reserve_lock_file(path: Path) -> None:
-    """LMDB maps its table of readers, too: where the disk is full it would die of the first touch. OSError instead."""
+    """Allocate LMDB's lock file, so that a full disk raises `OSError` instead of crashing on the first mapped write."""
     fd = open_file(path / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         os.posix_fallocate(fd, 0, _LOCK_FILE_BYTES)
@@ -484,7 +491,7 @@ def _whole_pages(size_bytes: int) -> int:
 
 
 def _seek(cursor: lmdb.Cursor[bytes], seq: int) -> bool:
-    """Go to the last batch that begins at or before `seq`; False if there is none."""
+    """Move to the last batch that starts at or before `seq`. Return False if there is none."""
     if cursor.set_range(_key.pack(seq)):
         return _first_seq(cursor.key()) == seq or cursor.prev()
     return cursor.last()
@@ -494,15 +501,15 @@ def _first_seq(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 
-def _progress(durable: Durable, writes: int) -> Sequence[tuple[bytes, bytes]]:
+def _position_meta(durable: Durable, writes: int) -> Sequence[tuple[bytes, bytes]]:
     head, commit_seq = msgpack.packb(durable.head), b"%d" % durable.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 
 
 def _put_meta(txn: lmdb.Transaction[bytes], meta: lmdb._Database, values: Sequence[tuple[bytes, bytes]]) -> None:
     for name, value in values:
-        txn.put(name, _seal(name, value) + value, db=meta)
+        txn.put(name, _checksum(name, value) + value, db=meta)
 
 
-def _seal(name: bytes, value: bytes) -> bytes:
+def _checksum(name: bytes, value: bytes) -> bytes:
     return sha256(name + b"\0" + value).digest()

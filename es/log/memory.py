@@ -1,4 +1,4 @@
-"""An event log in memory: the contract of es.log.base without a disk."""
+"""An in-memory implementation of `EventLog`."""
 
 from __future__ import annotations
 
@@ -14,14 +14,13 @@ _first_seq = attrgetter("first_seq")
 
 
 class MemoryLog(EventLog):
-    """Durable for as long as the object lives: `close` releases nothing, and a simulated restart
-    takes up the same object."""
+    """An event log that lasts as long as the object. A simulated restart reuses the same object."""
 
     def __init__(self, identity: Identity) -> None:
         self._identity = identity
         self._durable = Durable()
-        # Grows in place but is replaced by a truncation: a reader on another thread takes the
-        # reference once and never sees a list shrink under its index.
+        # Appends modify this list in place, but a truncation replaces it. A reader on another thread takes the
+        # reference once and never sees the list shrink.
         self._batches: list[Batch] = []
         self._bytes_used = 0
 
@@ -75,10 +74,10 @@ class MemoryLog(EventLog):
                 index = bisect_right(batches, batch.last_seq, key=_first_seq) - 1
             index += 1
             if index < len(batches) and batches[index].prev_hash != batch.hash:
-                return  # it replaced the history that this iteration had followed
+                return  # the truncation replaced the batches being iterated
 
     def bytes_used(self) -> int:
         return self._bytes_used
 
     def close(self) -> None:
-        """Nothing to release."""
+        """Do nothing: the log stays usable after closing."""

@@ -1,5 +1,7 @@
-"""Ed25519 signatures of what a node says about its log. A `domain` stands before the data, so that a signature never
-fits data of another kind."""
+"""Ed25519 signatures for a node's statements about its log.
+
+The data is prefixed with a `domain`, so a signature for one kind of data is never valid for another.
+"""
 
 from __future__ import annotations
 
@@ -10,12 +12,12 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 
 def signature_of(data: bytes, domain: bytes, seed: bytes) -> bytes:
-    """The signature with an Ed25519 seed."""
+    """Sign `domain` + `data` with an Ed25519 seed."""
     return Ed25519PrivateKey.from_private_bytes(seed).sign(domain + data)
 
 
 def is_signature_of(signature: bytes, data: bytes, domain: bytes, public_keys: Iterable[bytes]) -> bool:
-    """True if one of these Ed25519 public keys made the signature. The caller knows the owner of the keys."""
+    """Return whether the signature is valid for any of `public_keys`. The caller must pass the signer's keys."""
     for key in public_keys:
         try:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, domain + data)

@@ -1,7 +1,7 @@
-"""Is a stored log whole? A walk over all of it, in a child process where a node cannot die of it.
+"""Verify the integrity of a stored log, optionally in a child process.
 
-LMDB maps its file: reading a truncated one is SIGBUS, a zeroed page SIGABRT. A node therefore lets a
-child read its log first (`verify_in_child`) and takes the child's death for the damage it is.
+LMDB memory-maps its file, so reading a truncated file raises SIGBUS and reading a zeroed page raises SIGABRT. A node
+therefore has a child process read the log first (`verify_in_child`) and treats such a crash as log damage.
 """
 
 from __future__ import annotations
@@ -25,19 +25,22 @@ from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import DATA_FILE, LmdbLog, damage_in, structural_damage
 
 PROGRESS_BATCHES = 256
-"""The child says how far it is once in so many batches, so that its death can be placed."""
+"""The child reports progress after this many batches, so that a crash can be located in the log."""
 BESIDE = "beside"
-"""Tells the child to read beside a server."""
+"""Command-line argument that tells the child that a running server is using the log."""
 VERIFY_LIMIT_MS = 600_000
-"""A child that says nothing for so long is ended. One that goes on saying how far it is takes the time it needs."""
+"""The child is killed after this long without output. There is no limit while it keeps reporting progress."""
 HEARD_EVERY_MS = 5_000
-"""How often the listener of a child hears how far it is."""
+"""Interval at which the parent reads the child's progress."""
 
 
 @dataclass(slots=True, frozen=True)
 class Damage:
-    """The first thing found wrong, as a sentence. It lies at or after `seq`, the first event that is
-    not known to be sound; None if it is the file's own and cannot be placed."""
+    """The first problem found in a log.
+
+    `what` describes it. `seq` is the first event that could not be verified, so the damage is at or after it. `seq` is
+    None if the damage is in the file structure and cannot be located.
+    """
 
     seq: int | None
     what: str
@@ -45,10 +48,10 @@ class Damage:
 
 @dataclass(slots=True, frozen=True)
 class Report:
-    """What a walk saw: how many batches and events were sound, what they take, and where they end (`head`).
+    """The result of verifying a log: the number and size of the valid batches, and where they end (`head`).
 
-    `structure_checked` is False if another process held the directory: its pages move under the
-    walk, so only the chain was read.
+    `structure_checked` is False if another process had locked the directory. Pages can change during verification in
+    that case, so only the chain is checked.
     """
 
     batches: int
@@ -60,34 +63,35 @@ class Report:
     damage: Damage | None
 
 
-def _unheard(seq: int) -> None:
-    """For a walk without a listener."""
+def _ignore_progress(seq: int) -> None:
+    """Default progress callback."""
 
 
 def verify(
-    path: Path, from_seq: int = 1, on_progress: Callable[[int], None] = _unheard, *, is_beside: bool = False
+    path: Path, from_seq: int = 1, on_progress: Callable[[int], None] = _ignore_progress, *, is_beside: bool = False
 ) -> Report:
-    """Walk the log in `path` to its end, from the batch before the one that holds `from_seq`.
+    """Verify the log in `path` from `from_seq` to the end, including the link to the preceding batch.
 
-    Checks the pages (unless a process writes, or the walk begins later); of each batch its hash, its
-    one encoding and its place (key = first_seq, no gap, prev_hash; epochs and time never fall); of the
-    log, that the chain reaches its stored head and commit point. `on_progress` hears the last sound
-    sequence number now and then. `is_beside`: a server uses the log. Then the log is
-    not locked, so that the server can start again meanwhile.
+    For each batch, check its hash, canonical encoding and position: the key equals `first_seq`, there is no gap,
+    `prev_hash` matches, and epochs and timestamps never decrease. Check that the chain reaches the stored head and
+    commit point. Also check the LMDB pages if `from_seq` is 1 and no process is writing.
 
-    Raises LogMissing, or LogError for a format it does not know; damage is in the report.
-    A damaged file may kill the process: a node calls `verify_in_child`.
+    `on_progress` is called periodically with the last verified sequence number. Set `is_beside` if a server is using
+    the log; the directory is then left unlocked so that the server can restart during verification.
+
+    Damage is returned in the report. Raise `LogMissing` if there is no log and `LogError` for an unsupported format. A
+    damaged file can crash the process, so nodes use `verify_in_child`.
     """
     path = Path(path)
-    with nullcontext(False) if is_beside else _held(path) as alone:
-        if alone and from_seq == 1 and (problems := structural_damage(path)):
+    with nullcontext(False) if is_beside else _lock_out_writers(path) as is_exclusive:
+        if is_exclusive and from_seq == 1 and (problems := structural_damage(path)):
             return Report(0, 0, 0, EMPTY, 0, True, Damage(None, str(damage_in(path, problems[0]))))
         try:
             log = LmdbLog.open(path, readonly=True)
         except LogDamaged as error:
-            return Report(0, 0, 0, EMPTY, 0, alone, Damage(None, str(error)))
+            return Report(0, 0, 0, EMPTY, 0, is_exclusive, Damage(None, str(error)))
         try:
-            return _walk(log, path, from_seq, alone, on_progress)
+            return _walk(log, path, from_seq, is_exclusive, on_progress)
         finally:
             log.close()
 
@@ -98,21 +102,24 @@ def verify_in_child(
     *,
     is_beside: bool = False,
     time_limit_ms: int = VERIFY_LIMIT_MS,
-    on_progress: Callable[[int], None] = _unheard,
+    on_progress: Callable[[int], None] = _ignore_progress,
 ) -> Report:
-    """`verify` in a process of its own, which a damaged file may kill. The report of a sound log. If
-    `is_beside`, the process runs only while no other one needs the processor.
+    """Run `verify` in a child process and return the report if the log is intact.
 
-    LogDamaged, in one sentence that says up to where the log is sound, if it is not. LogMissing as
-    `verify`. PermissionError, which names the file, if this user may not read it. LogError if the child could not
-    finish for another reason that is not the log's, or says nothing for `time_limit_ms`.
+    With `is_beside`, the child runs at idle CPU priority.
+
+    Raise `LogDamaged`, stating how far the log is intact, if it is damaged; `LogMissing` if there is no log; and
+    `PermissionError` (with the file name) if access is denied. Raise `LogError` if the child fails for any other reason
+    or produces no output for `time_limit_ms`.
     """
     command = [sys.executable, "-m", "es.log.verify", str(path), str(from_seq), *([BESIDE] if is_beside else [])]
     child = _run(command, time_limit_ms, on_progress)
     if child is None:
-        raise LogError(f"the log in {path} was not verified: its reader said nothing within {time_limit_ms} ms")
-    said = [json.loads(line) for line in child.stdout.split("\n")[:-1]]  # a line cut short says nothing
-    last = said[-1] if said else {}
+        raise LogError(
+            f"could not verify the log in {path}: the verifier process produced no output within {time_limit_ms} ms"
+        )
+    messages = [json.loads(line) for line in child.stdout.split("\n")[:-1]]  # ignore an incomplete last line
+    last = messages[-1] if messages else {}
     if "report" in last:
         report = _report_from(last["report"])
         if report.damage is not None:
@@ -127,31 +134,31 @@ def verify_in_child(
     if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):
         what = f"the process that read it died of {Signals(-child.returncode).name}"
         raise _damaged(Damage(last["sound_seq"] + 1 if last else None, str(damage_in(path, what))))
-    why = (child.stderr.strip().splitlines() or ["it said nothing"])[-1]
-    raise LogError(f"the log in {path} could not be verified: exit status {child.returncode}, {why}")
+    reason = (child.stderr.strip().splitlines() or ["no error output"])[-1]
+    raise LogError(f"the log in {path} could not be verified: exit status {child.returncode}, {reason}")
 
 
 def _run(
     command: Sequence[str], silence_max_ms: int, on_progress: Callable[[int], None]
 ) -> subprocess.CompletedProcess[str] | None:
-    """The finished child; None if it was ended because it had said nothing for so long."""
+    """Run the child to completion. Kill it and return None if it produces no output for `silence_max_ms`."""
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as child:
-        heard_bytes = silent_ms = 0
+        output_bytes = silent_ms = 0
         try:
             while silent_ms < silence_max_ms:
                 wait_ms = min(HEARD_EVERY_MS, silence_max_ms - silent_ms)
                 try:
                     stdout, stderr = child.communicate(timeout=wait_ms / 1000)
-                except subprocess.TimeoutExpired as so_far:
-                    heard: bytes = so_far.output or b""
-                    silent_ms = silent_ms + wait_ms if len(heard) == heard_bytes else 0
-                    heard_bytes = len(heard)
-                    last_line = heard.rpartition(b"\n")[0].rpartition(b"\n")[2]
+                except subprocess.TimeoutExpired as timeout:
+                    output: bytes = timeout.output or b""
+                    silent_ms = silent_ms + wait_ms if len(output) == output_bytes else 0
+                    output_bytes = len(output)
+                    last_line = output.rpartition(b"\n")[0].rpartition(b"\n")[2]
                     if silent_ms == 0 and b"sound_seq" in last_line:
                         on_progress(json.loads(last_line)["sound_seq"])
                 else:
-                    said, why = stdout.decode(), stderr.decode(errors="replace")
-                    return subprocess.CompletedProcess(command, child.returncode, said, why)
+                    errors = stderr.decode(errors="replace")
+                    return subprocess.CompletedProcess(command, child.returncode, stdout.decode(), errors)
         finally:
             child.kill()
     return None
@@ -160,20 +167,20 @@ def _run(
 def _damaged(damage: Damage) -> LogDamaged:
     if damage.seq is None:
         return LogDamaged(damage.what)
-    return LogDamaged(f"{damage.what} (sound up to seq {damage.seq - 1})")
+    return LogDamaged(f"{damage.what} (intact up to seq {damage.seq - 1})")
 
 
 @contextmanager
-def _held(path: Path) -> Iterator[bool]:
-    """Keep writers out for a while; False if one is in already."""
-    if not (path / DATA_FILE).exists():  # no log: leave nothing where there was nothing
+def _lock_out_writers(path: Path) -> Iterator[bool]:
+    """Lock out writers for the duration of the block. Yield False if a writer already holds the lock."""
+    if not (path / DATA_FILE).exists():  # do not create a lock file in a directory without a log
         yield True
         return
     try:
         lock = DirectoryLock(path)
     except LogInUse:
         yield False
-    except OSError:  # no lock can be taken where nothing can be written
+    except OSError:  # an unwritable directory cannot be locked
         yield True
     else:
         try:
@@ -182,18 +189,18 @@ def _held(path: Path) -> Iterator[bool]:
             lock.release()
 
 
-def _walk(log: LmdbLog, path: Path, from_seq: int, alone: bool, on_progress: Callable[[int], None]) -> Report:
+def _walk(log: LmdbLog, path: Path, from_seq: int, is_exclusive: bool, on_progress: Callable[[int], None]) -> Report:
     commit_seq = log.commit_seq()
-    # A living log may be truncated under the walk, but never below what is committed (I4).
-    end_seq = log.head().seq if alone else commit_seq
+    # A log in use may be truncated during verification, but never below the commit point (I4).
+    end_seq = log.head().seq if is_exclusive else commit_seq
     start_seq = max(1, min(from_seq - 1, end_seq))
     batches, events, batch_bytes, head, sound_seq = 0, 0, 0, EMPTY, start_seq - 1
     damage = None
     on_progress(sound_seq)
     try:
         for batch in log.batches(start_seq):
-            if fault := _fault(batch, first=batches == 0):
-                raise damage_in(path, fault)
+            if problem := _batch_problem(batch, first=batches == 0):
+                raise damage_in(path, problem)
             batches, events, batch_bytes = batches + 1, events + len(batch.entries), batch_bytes + len(batch.data)
             head, sound_seq = head_of(batch), batch.last_seq
             if batches % PROGRESS_BATCHES == 0:
@@ -202,11 +209,11 @@ def _walk(log: LmdbLog, path: Path, from_seq: int, alone: bool, on_progress: Cal
             raise damage_in(path, f"the chain ends at seq {sound_seq}, before seq {end_seq}")
     except LogDamaged as error:
         damage = Damage(sound_seq + 1, str(error))
-    return Report(batches, events, batch_bytes, head, commit_seq, alone, damage)
+    return Report(batches, events, batch_bytes, head, commit_seq, is_exclusive, damage)
 
 
-def _fault(batch: Batch, *, first: bool) -> str | None:
-    """What is wrong with a batch that its hash and its predecessor do not show."""
+def _batch_problem(batch: Batch, *, first: bool) -> str | None:
+    """Return a problem that the hash and link checks miss: a bad first batch or a non-canonical encoding."""
     if first and batch.first_seq == 1 and (broken := broken_link(EMPTY, batch)):
         return broken
     if not is_canonical(batch):
@@ -220,18 +227,20 @@ def _report_from(plain: dict[str, Any]) -> Report:
     return Report(head=Head(seq, epoch, bytes.fromhex(digest), ts_us), damage=damage and Damage(**damage), **plain)
 
 
-def _say(**said: object) -> None:
-    sys.stdout.write(json.dumps(said, default=bytes.hex) + "\n")
+def _say(**fields: object) -> None:
+    sys.stdout.write(json.dumps(fields, default=bytes.hex) + "\n")
     sys.stdout.flush()
 
 
 def main() -> None:
-    """`python -m es.log.verify PATH FROM_SEQ [beside]`: the child of `verify_in_child`. A JSON object a line:
-    how far it is, at last its report or why there is none."""
+    """Run as the child of `verify_in_child`: `python -m es.log.verify PATH FROM_SEQ [beside]`.
+
+    Print one JSON object per line: progress updates, then the report or an error.
+    """
     path, from_seq, is_beside = Path(sys.argv[1]), int(sys.argv[2]), BESIDE in sys.argv[3:]
 
     def on_progress(sound_seq: int) -> None:
-        if is_beside:  # not before the log is open: that takes a lock, for which a server would have to wait
+        if is_beside:  # lower the priority only now: opening the log takes a lock that a server may be waiting for
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         _say(sound_seq=sound_seq)
 

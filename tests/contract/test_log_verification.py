@@ -106,7 +106,7 @@ def test_a_flipped_bit_in_a_batch_is_found_and_placed(path: Path, index: int) ->
     flip_in(path, BATCHES[index].data[:60], 400)
     sound_seq = BATCHES[index].first_seq - 1
     with pytest.raises(
-        LogDamaged, match=rf"seq {sound_seq + 1}\b.*\(sound up to seq {sound_seq}\)|contradicts its hash"
+        LogDamaged, match=rf"seq {sound_seq + 1}\b.*\(intact up to seq {sound_seq}\)|contradicts its hash"
     ):
         verify_in_child(path)
 
@@ -199,7 +199,7 @@ def test_an_old_meta_page_that_comes_back_is_found(path: Path, readonly: bool) -
     with closing(LmdbLog.open(path)) as log:
         log.write(Write(chain(1, log.head())))
     change(path, 0, lambda _: before, 2 * PAGE_BYTES)
-    with pytest.raises(LogDamaged, match="it has 2 writes, of which 3 were durable"):
+    with pytest.raises(LogDamaged, match="it contains only 2 of 3 durable writes"):
         verify_in_child(path)
     with pytest.raises(LogDamaged):
         LmdbLog.open(path, readonly=readonly)
@@ -212,7 +212,7 @@ def test_a_flipped_bit_that_makes_the_older_root_the_newer_one_is_found(path: Pa
         return bytes([txnid])
 
     change(path, page * PAGE_BYTES + META_TXNID, renumber)
-    with pytest.raises(LogDamaged, match="it has 1 writes, of which 2 were durable"):
+    with pytest.raises(LogDamaged, match="it contains only 1 of 2 durable writes"):
         verify_in_child(path)
 
 
@@ -263,7 +263,7 @@ def test_a_missing_end_is_found(path: Path, index: int) -> None:
 
 def test_a_log_that_lost_its_last_batch_is_not_opened(path: Path) -> None:
     edit(path, lambda txn, batches: txn.delete((157).to_bytes(8, "big"), db=batches))
-    with pytest.raises(LogDamaged, match="its last batch is not the one it ended with, at seq 160"):
+    with pytest.raises(LogDamaged, match="its last batch does not match the recorded head at seq 160"):
         LmdbLog.open(path)
 
 
@@ -344,7 +344,7 @@ def test_a_batch_that_is_not_canonical_is_found(tmp_path: Path) -> None:
 
 def test_a_format_of_another_time_is_refused(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.lmdb_log.FORMAT", b"2")
-    with pytest.raises(LogError, match="format b'1'; this program knows b'2'"):
+    with pytest.raises(LogError, match="format b'1'; this version supports b'2'"):
         LmdbLog.open(path)
     with pytest.raises(LogError, match="format"):
         verify(path)

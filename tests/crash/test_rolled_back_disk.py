@@ -55,7 +55,7 @@ def _register(primary: Driver) -> Register:
 
 
 def test_the_number_of_its_last_write_shows_it_at_start(path: Path) -> None:
-    with pytest.raises(LogDamaged, match="it has 1 writes, of which 2 were durable"):
+    with pytest.raises(LogDamaged, match="it contains only 1 of 2 durable writes"):
         verify_in_child(path)
 
 

@@ -11,7 +11,7 @@ from projections.rooms.fields import bad_name_reason
 from projections.rooms.limits import TEXT_CHARS_MAX
 
 RULE = "must be 1 to 200 printable characters without a space at either end"
-COMPOSED = "must be composed (Unicode NFC): what looks the same is spelled the same"
+COMPOSED = "must be composed (Unicode NFC), so that identical-looking names have the same spelling"
 RANGES = range(0x3400), range(0xA000, 0xAC10), range(0xD790, 0x20010), range(0xE0000, 0xE1000)
 EVERY = [char for codes in RANGES for char in map(chr, codes) if category(char) not in ("Cn", "Co", "Cs")]
 """Every character that has a meaning, but for ideographs and syllables that only differ in their number."""

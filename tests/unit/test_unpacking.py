@@ -31,7 +31,7 @@ def test_half_a_value_or_more_than_one_is_not(value: object, data: st.DataObject
     packed = msgpack.packb(value)
     kept = data.draw(st.integers(0, len(packed) - 1))
     for spoilt in (packed[:kept], packed + packed):
-        with pytest.raises(ValueError, match=r"promises more|bytes follow"):
+        with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
             unpack_whole(spoilt)
 
 
@@ -43,7 +43,7 @@ def test_a_promise_costs_nothing(header: bytes, times: int) -> None:
     frame = nest + b"\xc0" * (FRAME_BYTES - len(nest))
     tracemalloc.start()
     try:
-        with pytest.raises(ValueError, match=r"promises more|bytes follow"):
+        with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
             unpack_whole(frame)
         assert tracemalloc.get_traced_memory()[1] < 4 * FRAME_BYTES
     finally:

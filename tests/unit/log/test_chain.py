@@ -25,8 +25,8 @@ def test_a_batch_of_the_same_epoch_and_time_may_follow() -> None:
         (batch(first_seq=6), "seq 6 follows seq 4"),
         (batch(first_seq=4), "seq 4 follows seq 4"),
         (batch(prev_hash=GENESIS_HASH), "names another predecessor"),
-        (batch(epoch=1), "the epoch falls from 2 to 1"),
-        (batch(ts_us=999), "time falls from 1000 to 999 µs"),
+        (batch(epoch=1), "the epoch decreases from 2 to 1"),
+        (batch(ts_us=999), "the timestamp decreases from 1000 to 999 µs"),
     ],
 )
 def test_a_batch_that_cannot_follow_is_told_why(wrong: Batch, why: str) -> None:

@@ -134,7 +134,7 @@ def test_a_log_that_ends_before_what_its_directory_signed_is_cut_or_rolled_back(
     checkpoint = checkpoint_at(OWN, head_of(batches[-1]))
     shorter = log_of(batches[:2])
     assert contradiction(shorter, checkpoint) == (
-        "the log ends at seq 3, but server a had signed seq 6: its tail is cut or the node was rolled back"
+        "the log ends at seq 3, but server a had signed seq 6: the log was truncated or the node was rolled back"
     )
     assert contradiction(shorter, checkpoint._replace(incarnation="a2")) is None, "another directory need not have it"
     assert contradiction(shorter, checkpoint._replace(node="b")) is None, "nor need another node"
@@ -152,4 +152,4 @@ def test_another_history_contradicts_whoever_signed(node: str) -> None:
 def test_a_checkpoint_of_another_cluster_is_none_of_this_log() -> None:
     batches = chain(2)
     said = contradiction(log_of(batches), checkpoint_at(OWN, head_of(batches[-1]))._replace(cluster_id="d"))
-    assert said == "server a of cluster 'd' signed it, but the log is of cluster 'c'"
+    assert said == "the checkpoint was signed by server a of cluster 'd', but the log belongs to cluster 'c'"
