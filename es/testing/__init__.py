@@ -1,4 +1,5 @@
-"""A whole cluster in one thread: virtual clock, network, disks and processes around the production cores.
+"""Deterministic simulation of a whole cluster in one thread.
 
-A seed decides everything. `Cluster` runs what it is given: any application, any load.
+The production cores run on a virtual clock, network and disks, and one seed determines every random choice. `Cluster`
+works with any application and any workload.
 """

@@ -1,5 +1,7 @@
-"""The protocol with one rule about chains broken: what may be acknowledged, what counts as a copy, what a cut leaves
-(es.testing.mutants says how)."""
+"""Mutants that break the log-chain rules: acknowledgement, hash comparison and truncation.
+
+See `es.testing.mutants` for how mutants are applied.
+"""
 
 from __future__ import annotations
 
@@ -23,19 +25,19 @@ _on_fetch = Leading.on_fetch
 
 def _follow_any_epoch(
     self: Replica,
-    epoch: int,  # noqa: ARG001 - it takes a method's place
-    sender: str,  # noqa: ARG001 - likewise
+    epoch: int,  # noqa: ARG001 - matches the patched signature
+    sender: str,  # noqa: ARG001 - matches the patched signature
 ) -> Following | None:
     return self.following if self.following is not None and self.following.primary is not None else None
 
 
-def _hear_any_beacon(self: Replica, beacon: Beacon, sender: str, now: Instant) -> None:
+def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: Instant) -> None:
     self._learn(beacon.register, now)
     if (following := self._follows(beacon.register.epoch, sender)) is not None:
         following.on_beacon(beacon, now.boot_us)
 
 
-def _count_any_epoch(self: Replica, epoch: int) -> Leading | None:  # noqa: ARG001 - it takes a method's place
+def _count_any_epoch(self: Replica, epoch: int) -> Leading | None:  # noqa: ARG001 - matches the patched signature
     return self.leading
 
 
@@ -57,7 +59,7 @@ def _ending_at_as_logged(self: Chain, seq: int) -> Batch | None:
     return batch if batch is not None and batch.last_seq == seq else None
 
 
-def _cut_only_the_chain(self: DataNode, seq: int) -> None:
+def _truncate_chain_only(self: DataNode, seq: int) -> None:
     self.chain.truncate_after(seq)
 
 
@@ -73,7 +75,7 @@ def _acknowledgeable_undurable(self: Following) -> tuple[int, bytes]:
     return (end.seq, end.hash) if end is not None else (0, self.node.chain.hash_at(0) or b"")
 
 
-def _mend_in_silence(self: Leading, fetch: Fetch) -> None:
+def _repair_silently(self: Leading, fetch: Fetch) -> None:
     self._once_durable.pop(fetch.member, None)
     _on_fetch(self, fetch)
 
@@ -86,39 +88,39 @@ def _apply_part(self: Fold, batch: Batch) -> None:
 
 CHAIN_MUTANTS: dict[str, Mutant] = {
     "acknowledgement before fsync": Mutant(
-        "R2", "a backup acknowledges what it has only received",
+        "R2", "a backup acknowledges batches before they are durable",
         ((Following, "_extend", _acknowledge_early), (Following, "_acknowledgeable", _acknowledgeable_undurable)),
     ),
     "no epoch fence": Mutant(
-        "R2", "frames and beacons of an older primary count",
-        ((Replica, "_follows", _follow_any_epoch), (Replica, "_on_beacon", _hear_any_beacon)),
+        "R2", "frames and beacons from an older epoch are accepted",
+        ((Replica, "_follows", _follow_any_epoch), (Replica, "_on_beacon", _accept_any_beacon)),
     ),
     "hash not checked": Mutant(
         "R2", "chains are compared by sequence number alone",
         ((Following, "on_beacon", _match_by_number), (Leading, "_count", _count_by_number)),
     ),
     "forgetful disk mended": Mutant(
-        "R2", "a backup that lost what it acknowledged is filled up again and stays counted in",
-        ((Leading, "on_fetch", _mend_in_silence),),
+        "R2", "a backup that lost acknowledged batches is silently repaired and stays in sync",
+        ((Leading, "on_fetch", _repair_silently),),
     ),
     "acknowledgement of any epoch": Mutant(
-        "R1", "acknowledgements count by their number, in whatever epoch they were given",
+        "R1", "acknowledgements are matched by sequence number alone, regardless of their epoch",
         ((Replica, "_leads", _count_any_epoch), (Leading, "_count", _count_by_number)),
     ),
     "late repair answer": Mutant(
-        "R8", "an answer to an earlier question counts for the present one",
+        "R8", "a reply to an earlier fetch is accepted for the current one",
         ((Following, "on_mismatch", _take_late_mismatch),),
     ),
     "cut batch read from the log": Mutant(
-        "R8", "what a chain has cut off still counts until the cut is durable",
+        "R8", "truncated batches remain visible until the truncation is durable",
         ((Chain, "_batch_ending_at", _ending_at_as_logged),),
     ),
     "write counted beyond a cut": Mutant(
-        "R8", "what was under way before a cut counts as durable beyond it",
-        ((DataNode, "truncate_after", _cut_only_the_chain),),
+        "R8", "a write issued before a truncation marks positions after it as durable",
+        ((DataNode, "truncate_after", _truncate_chain_only),),
     ),
     "partial batch applied": Mutant(
-        "R2", "the last event of a batch is not folded", ((Fold, "apply", _apply_part),)
+        "R2", "the last event of a batch is not applied", ((Fold, "apply", _apply_part),)
     ),
 }  # fmt: skip
-"""By name: what a schedule is run with to see it found."""
+"""The log-chain mutants, by name."""

@@ -1,7 +1,7 @@
-"""The invariants I1–I8 of replication, and R13, checked on what nodes do and clients see. I9 is the application's.
+"""Check the replication invariants I1–I8 and rule R13 during a simulation. The application checks I9.
 
-Everything is taken from outside: effects, logs and answers. A violation stops the run at once, so that
-its schedule is as short as it can be.
+The checker observes only effects, logs and replies. It raises at the first violation, which keeps the failing schedule
+as short as possible.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from es.replication.replica import Replica
 
 
 class Violation(AssertionError):
-    """An invariant does not hold. `name` is I1 … I9, a rule or `liveness`."""
+    """An invariant was violated. `name` identifies it: I1 to I9, a rule number or a label such as `liveness`."""
 
     def __init__(self, name: str, what: str) -> None:
         super().__init__(f"{name}: {what}")
@@ -26,13 +26,14 @@ class Violation(AssertionError):
 
 
 class Checker:
-    """Watches one cluster."""
+    """Observe one simulated cluster and raise `Violation` when an invariant is broken."""
 
     def __init__(self) -> None:
         self.primary_of: dict[int, str] = {}
         self.promised_of: dict[str, int] = {}
         self.counted_on: dict[str, int] = {}
-        """Up to where the primary knows that a node held the log which has forgotten since."""
+        """For each node whose disk lost acknowledged writes, the sequence number that the primary knows it had reached.
+        """
         self.committed: dict[int, Batch] = {}
         self.committed_seq = 0
         self._committed_from: dict[int, bytes] = {}
@@ -42,54 +43,53 @@ class Checker:
         self.promises: dict[int, bytes] = {}
 
     def on_promise(self, node: str, promised: int) -> None:
-        """I3: what a node will follow never falls below what it ever made durable, not across a restart either."""
+        """Check that a node's promised epoch never drops below its durable promise, even across restarts (I3)."""
         floor = self.promised_of.get(node, 0)
         if promised < floor:
             raise Violation("I3", f"{node} follows epoch {promised} after it promised {floor}")
 
     def on_durable_promise(self, node: str, promised: int) -> None:
-        """A node's promise is on its disk."""
+        """Record that a node's promised epoch is durable."""
         self.promised_of[node] = max(promised, self.promised_of.get(node, 0))
 
     def forget_promise(self, node: str) -> None:
-        """A node's disk was replaced, or has forgotten."""
+        """Discard a node's recorded promise, because its disk was replaced or lost writes."""
         self.promised_of.pop(node, None)
 
     def on_repair(self, node: str, after_seq: int) -> None:
-        """R2: a node that has forgotten what its primary counted there is found out, never filled up."""
+        """Check that a node that lost acknowledged events is detected instead of silently repaired (R2)."""
         if after_seq < self.counted_on.get(node, 0):
-            raise Violation("R2", f"{node} has forgotten committed events after seq {after_seq} and is filled up")
+            raise Violation("R2", f"{node} lost committed events after seq {after_seq} and was silently repaired")
 
     def on_primary(self, node: str, epoch: int, replica: Replica) -> None:
-        """I1: one primary per epoch. I4: whatever was committed stands on every later primary."""
+        """Check that an epoch has only one primary (I1) and that the new primary has all committed batches (I4)."""
         if self.primary_of.setdefault(epoch, node) != node:
             raise Violation("I1", f"{self.primary_of[epoch]} and {node} both lead epoch {epoch}")
-        for seq in self._to_compare(replica):
-            if replica.node.chain.hash_at(seq) != self.committed[seq].hash:
-                raise Violation("I4", f"{node} leads epoch {epoch} without committed seq {seq}")
-
-    def _to_compare(self, replica: Replica) -> Iterable[int]:
-        """Chains are hash chains: equal at the last committed batch is equal everywhere before."""
-        return [self.committed_seq] if self.committed else []
+        seq = self.committed_seq  # in a hash chain, the last committed batch covers all earlier ones
+        if self.committed and replica.node.chain.hash_at(seq) != self.committed[seq].hash:
+            raise Violation("I4", f"{node} leads epoch {epoch} without committed seq {seq}")
 
     def on_batch(self, batch: Batch, read_us: int) -> None:
-        """I2: (epoch, seq) names one batch for ever. `born_us` keeps by its hash when the clock was read that it was
-        sealed by: in real time, which is before a freeze that came between the two."""
+        """Check that (epoch, seq) always identifies the same batch (I2), and record when the batch was created.
+
+        `read_us` is the real time of the clock reading with which the batch was sealed. If the process froze between
+        reading and sealing, that is the time before the freeze. It is stored in `born_us`, by batch hash.
+        """
         self.born_us.setdefault(batch.hash, read_us)
         if self.born.setdefault((batch.epoch, batch.first_seq), batch.hash) != batch.hash:
-            raise Violation("I2", f"two batches are (epoch {batch.epoch}, seq {batch.first_seq})")
+            raise Violation("I2", f"two different batches have epoch {batch.epoch} and seq {batch.first_seq}")
 
     def on_committed(self, node: str, batches: Iterable[Batch]) -> None:
-        """I2, I4: one history is committed, whichever server says so."""
+        """Check that all servers commit the same history (I2, I4)."""
         for batch in batches:
             last_seq = batch.last_seq
             self.committed.setdefault(last_seq, batch)
             self.committed_seq = max(self.committed_seq, last_seq)
             if self._committed_from.setdefault(batch.first_seq, batch.hash) != batch.hash:
-                raise Violation("I4", f"{node} commits another batch at seq {batch.first_seq}")
+                raise Violation("I4", f"{node} committed a different batch at seq {batch.first_seq}")
 
     def on_answer(self, seq: int | None, hash_: bytes | None) -> None:
-        """I5: what an answer reports stands in the log for ever."""
+        """Check that a reply refers to a batch in the log, and always to the same one (I5)."""
         if seq is None:
             return
         if hash_ is None:
@@ -99,23 +99,25 @@ class Checker:
         self.acknowledged_seq = max(self.acknowledged_seq, seq)
 
     def on_copies(self, node: str, copies: int, needed: int, holders: int) -> None:
-        """I5: an answer names as many copies as nodes are known to hold durably what it speaks for: no fewer than
-        were `needed` for it, no more than disks that do hold it."""
+        """Check the number of copies reported in a reply (I5).
+
+        It must be at least the `needed` count and at most the number of disks that really hold the batch.
+        """
         if not needed <= copies <= holders:
-            raise Violation("I5", f"{node} speaks of {copies} copies: {needed} are needed, {holders} disks hold them")
+            raise Violation("I5", f"{node} reported {copies} copies; {needed} are required and {holders} exist")
 
     def on_read(self, node: str, commit_seq: int) -> None:
-        """I6: no answer from a state older than what some client has already seen."""
+        """Check that a read is not served from a state older than an acknowledged write (I6)."""
         if commit_seq < self.acknowledged_seq:
             raise Violation("I6", f"{node} read at {commit_seq} after {self.acknowledged_seq} was acknowledged")
 
     def on_process_end(self, node: str, replica: Replica) -> None:
-        """What nodes say to each other is never malformed."""
+        """Check that the node never received a malformed message from a peer."""
         if replica.node.ignored["malformed"]:
-            raise Violation("wire", f"{node} has ignored a message of its peer as malformed")
+            raise Violation("wire", f"{node} received a malformed message from a peer")
 
     def on_end(self, logs: dict[str, EventLog], replicas: dict[str, Replica]) -> None:
-        """I4, I5, I7, I8, R13 on the healed cluster."""
+        """Check I4, I5, I7, I8 and R13 on the healed cluster at the end of a run."""
         histories = {name: [batch.data for batch in log.batches()] for name, log in logs.items()}
         first, *others = histories.values()
         if any(other != first for other in others):
@@ -137,9 +139,11 @@ class Checker:
         self._refold(replicas, log)
 
     def _check_time(self, log: EventLog) -> None:
-        """R13: from one batch to a later one the log's time passes no faster than real time, but for what it says that
-        deadlines were moved by, and for the microsecond that each batch is later than the one before it at least. The
-        time that a batch bears was not read before the one was that the batch before it was sealed by."""
+        """Check that log time never advances faster than real time between any two batches (R13).
+
+        Logged outage extensions and the minimum step of 1 µs per batch are subtracted first. A batch's timestamp is
+        assumed to be read no earlier than the clock reading that sealed the previous batch.
+        """
         slowest_us: float = math.inf
         extended_us = before_us = 0
         for number, batch in enumerate(log.batches()):
@@ -153,11 +157,11 @@ class Checker:
             before_us = read_us
 
     def _refold(self, replicas: dict[str, Replica], log: EventLog) -> None:
-        """I8: the state is a function of the log alone. One fold goes through it and stops wherever a live one is."""
+        """Check that each node's state equals a fresh replay of the log up to the same position (I8)."""
         if not replicas:
             return
         fold = next(iter(replicas.values())).node.fold.fresh()
-        for name, replica in sorted(replicas.items(), key=lambda one: one[1].node.fold.seq):
+        for name, replica in sorted(replicas.items(), key=lambda item: item[1].node.fold.seq):
             live: Fold = replica.node.fold
             for batch in log.batches(fold.seq + 1):
                 if batch.last_seq > live.seq:

@@ -1,4 +1,4 @@
-"""A simulated machine's clocks. No two machines' clocks agree on anything but how fast time goes."""
+"""The clocks of a simulated machine. Clocks on different machines run at the same speed but have different offsets."""
 
 from __future__ import annotations
 
@@ -13,8 +13,11 @@ NEVER_US = -1
 
 
 class SimulatedClock:
-    """The boot clock counts from when the machine was started, which was seconds or days before; the wall clock is
-    `skewed` by up to `WALL_SKEW_US_MAX`, or right. Real time is the cluster's, in µs."""
+    """A machine's boot clock and wall clock, derived from the simulation's time in µs.
+
+    The boot clock starts at a random uptime of up to several days. If `skewed`, the wall clock is off by up to
+    `WALL_SKEW_US_MAX`.
+    """
 
     __slots__ = ("_boot_offset_us", "_draw", "_read_at_us", "_reading", "_wall_offset_us")
 
@@ -28,19 +31,19 @@ class SimulatedClock:
         self.reboot(0)
 
     def read(self, now_us: int) -> Instant:
-        """What a process reads: the same thing however often in one moment."""
+        """Return the reading of both clocks at simulation time `now_us`."""
         if now_us != self._read_at_us:
             self._read_at_us = now_us
             self._reading = Instant(now_us + self._boot_offset_us, now_us + self._wall_offset_us)
         return self._reading
 
     def jump(self, by_us: int) -> None:
-        """The wall clock is set."""
+        """Move the wall clock by `by_us`, leaving the boot clock unchanged."""
         self._wall_offset_us += by_us
         self._read_at_us = NEVER_US
 
     def reboot(self, now_us: int) -> None:
-        """The boot clock begins anew."""
+        """Reset the boot clock to a new random uptime."""
         booted_us = self._draw.randrange(10 ** self._draw.randint(1, BOOTED_US_MAX_LOG10))
         self._boot_offset_us = booted_us - now_us
         self._read_at_us = NEVER_US

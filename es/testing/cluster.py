@@ -1,5 +1,8 @@
-"""A virtual cluster: data nodes, a witness and clients in a simulated world, with disks that forget what was not
-fsynced. The replicas and the witness are the production cores; only what is around them is simulated."""
+"""A simulated cluster of data nodes, a witness and clients.
+
+The replicas and the witness are the production cores. Only their environment is simulated, including disks that lose
+unflushed writes in a crash.
+"""
 
 from __future__ import annotations
 
@@ -51,39 +54,42 @@ PEER = {"a": "b", "b": "a"}
 
 
 class Load(Protocol):
-    """Clients. The cluster calls `start` once and `receive` for what comes back; a load sends through
-    `cluster.request` and uses `cluster.after` for its own time. `commands` counts what was asked, not how often."""
+    """A workload of simulated clients.
+
+    The cluster calls `start` once and `receive` for every reply. The workload sends commands with `cluster.request` and
+    sets timers with `cluster.after`. `commands` counts distinct commands, excluding retries.
+    """
 
     commands: int
 
     def start(self, cluster: Cluster) -> None: ...
 
     def stop(self) -> None:
-        """Finish what was begun, begin nothing new."""
+        """Stop issuing new commands, but finish those in progress."""
         ...
 
     def idle(self) -> bool:
-        """True when everything that was begun has come to its end."""
+        """Return whether all issued commands have finished."""
         ...
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """An answer, or the refusal of a node (es.replication.effects.Refusal)."""
+        """Handle a reply or a node's refusal (`es.replication.effects.Refusal`)."""
         ...
 
     def check(self, cluster: Cluster) -> None:
-        """I9 and whatever else the application promises, on the healed cluster."""
+        """Check I9 and the application's other guarantees on the healed cluster."""
         ...
 
 
 class Saving(NamedTuple):
-    """A register on its way to the witness's disk, and until when."""
+    """A register that the witness is writing to disk, and the time at which the write completes."""
 
     register: Register
     until_us: int
 
 
 class SimulatedNode:
-    """One data node: a process around a replica, and a disk that outlives it."""
+    """A simulated data node: a process that runs a replica, and a disk that survives restarts."""
 
     __slots__ = ("disk", "flush_planned", "heard", "lives", "name", "paused_until_us", "promised", "replica")
 
@@ -96,27 +102,29 @@ class SimulatedNode:
         self.flush_planned = False
         self.promised = -1
         self.heard: set[Member] = set()
-        """Followers that have told this life of the node that they are there."""
+        """Followers from which this node has received a current-epoch message since it last started."""
 
     @property
     def log(self) -> StoredLog:
-        """What is on its disk."""
+        """The log on the node's disk."""
         return self.disk.log
 
     @property
     def durable_promise(self) -> int:
-        """It promised on its disk to follow no server of an epoch below this one."""
+        """The lowest epoch that the node may follow, as stored on its disk."""
         return int.from_bytes(self.disk.log.record(PROMISED) or b"", "big")
 
     @property
     def member(self) -> Member:
-        """The node as the register names it."""
+        """The node's name and incarnation, as they appear in the register."""
         return Member(self.name, self.disk.log.identity.incarnation)
 
 
 class Cluster(World):
-    """The processes of a world. A load that has a server's front of its own takes `on_answers` and `on_committed` over
-    when it starts."""
+    """Run data nodes and a witness in a simulated `World`.
+
+    A workload that simulates the servers' frontends replaces `on_answers` and `on_committed` when it starts.
+    """
 
     def __init__(
         self,
@@ -158,7 +166,7 @@ class Cluster(World):
     # -- messages
 
     def request(self, node: str, waiter: Any, application: str, command: Any) -> None:
-        """A client sends a command to a node."""
+        """Send a client command to a node over the simulated network."""
         self.send("client", node, self.run_at, self._submit, waiter, application, command)
 
     def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
@@ -168,8 +176,10 @@ class Cluster(World):
             self.send(node.name, "client", self._receive, waiter, refusal, node.name, None)
 
     def run_at(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
-        """`call(node, …)` in a node's process: now, when it wakes, or never if it is dead. What that submits is
-        flushed."""
+        """Run `call(node, *arguments)` in a node's process, then schedule a flush of the commands it submitted.
+
+        The call is delayed if the process is paused and dropped if it is down.
+        """
         node = self.nodes[name]
         if node.replica is None or node.paused_until_us > self.now_us:
             self._postpone(node, self.run_at, name, call, *arguments)
@@ -179,11 +189,11 @@ class Cluster(World):
             node.flush_planned = True
             self.after(self.between(0, 1_000), self._flush, node, node.lives)
 
-    def _flush(self, node: SimulatedNode, life: int) -> None:
-        if node.lives != life:
+    def _flush(self, node: SimulatedNode, run: int) -> None:
+        if node.lives != run:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._flush, node, life)
+            self._postpone(node, self._flush, node, run)
             return
         node.flush_planned = False
         self._carry_out(node, node.replica.flush(self.clock(node.name)))
@@ -201,29 +211,29 @@ class Cluster(World):
         self._carry_out(node, node.replica.step(self._over_the_wire(message), sender, self.clock(node.name)))
 
     def _over_the_wire(self, message: Message) -> Message:
-        """What a message is on the other side: the same, in every `PACKED_EVERY`-th schedule by its very bytes."""
+        """Return the message as received. One seed in `PACKED_EVERY` really encodes and decodes it."""
         if self.seed % PACKED_EVERY:
             return message
         arrived = unpack(pack(message))
         if arrived != message:
-            raise Violation("wire", f"{message} arrives as {arrived}")
+            raise Violation("wire", f"{message} was decoded as {arrived}")
         return arrived
 
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
-        """A frozen process takes it when it wakes, a dead one never."""
+        """Schedule `call` for when a paused process resumes. Drop it if the process is down."""
         if node.replica is not None:
             self.after(node.paused_until_us - self.now_us + self.between(0, 200), call, *arguments)
 
     def _ask_witness(self, _: str, message: Message) -> None:
-        """It takes one message after another: while it saves, the next one waits."""
+        """Deliver a message to the witness, delaying it while the witness is saving a register."""
         if self.witness is None:
             return
         if self._saving is not None:
             self.after(self._saving.until_us - self.now_us, self._ask_witness, _, message)
         else:
-            self._witness_says(self.witness.step(self._over_the_wire(message), self.clock(WITNESS).boot_us))
+            self._apply_witness_effects(self.witness.step(self._over_the_wire(message), self.clock(WITNESS).boot_us))
 
-    def _witness_says(self, effects: Sequence[WitnessEffect]) -> None:
+    def _apply_witness_effects(self, effects: Sequence[WitnessEffect]) -> None:
         for done, effect in enumerate(effects, start=1):
             if isinstance(effect, Save):
                 self._save(effect.register, effects[done:])
@@ -239,22 +249,22 @@ class Cluster(World):
         return saving
 
     def _saved(self, saving: Saving, effects: Sequence[WitnessEffect]) -> None:
-        """The register is durable; now what follows may be said."""
+        """Complete the witness's write and carry out the effects that were waiting for it."""
         if self._saving is saving:
             self._saving = None
             self._store(saving.register)
-            self._witness_says(effects)
+            self._apply_witness_effects(effects)
 
     def _store(self, register: Register) -> None:
         self.register = register
         self.counts["register changes"] += 1
-        counted = ", ".join(member.node for member in register.in_sync)
-        self.note(f"w register {register.epoch}: primary {register.primary.node}, in sync {counted}")
+        names = ", ".join(member.node for member in register.in_sync)
+        self.note(f"w register {register.epoch}: primary {register.primary.node}, in sync {names}")
 
     # -- processes and disks
 
     def _boot(self, node: SimulatedNode) -> None:
-        """Start a process on the disk, unless it finds it damaged."""
+        """Start a node's process, unless its disk fails the startup check."""
         if refusal := node.disk.refusal():
             self.note(f"{node.name} refuses its disk: {refusal}")
             return
@@ -266,11 +276,11 @@ class Cluster(World):
         node.heard = set()
         self._wake(node, node.lives)
 
-    def _wake(self, node: SimulatedNode, life: int) -> None:
-        if node.lives != life:
+    def _wake(self, node: SimulatedNode, run: int) -> None:
+        if node.lives != run:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._wake, node, life)
+            self._postpone(node, self._wake, node, run)
             return
         now = self.clock(node.name)
         if now.boot_us >= node.replica.deadline(now):
@@ -278,10 +288,10 @@ class Cluster(World):
         replica = node.replica
         if replica is not None:
             now = self.clock(node.name)
-            self.after(max(replica.deadline(now) - now.boot_us, 100), self._wake, node, life)
+            self.after(max(replica.deadline(now) - now.boot_us, 100), self._wake, node, run)
 
     def _carry_out(self, node: SimulatedNode, effects: Sequence[Effect]) -> None:
-        """The shell's duties (es.replication.effects), on virtual hardware."""
+        """Execute a replica's effects (`es.replication.effects`) on the simulated hardware."""
         replica = node.replica
         assert replica is not None
         if replica.node.promised != node.promised:
@@ -297,17 +307,17 @@ class Cluster(World):
         self.after(disk.free_us - self.now_us, self._written, node, node.lives)
 
     def _disk_us(self, draw: random.Random) -> int:
-        """How long a write takes."""
+        """Return a random duration for one disk write, including an occasional stall."""
         delay_us = between(draw, *DISK_US)
         if draw.random() < self.faults.fsync_stall:
             self.counts["fsync stall"] += 1
             delay_us += between(draw, 1, self.faults.fsync_stall_ms_max) * 1000
         return delay_us
 
-    def _written(self, node: SimulatedNode, life: int) -> None:
-        """One fsync has returned; the process learns of it once it runs."""
+    def _written(self, node: SimulatedNode, run: int) -> None:
+        """Complete the oldest pending write and notify the process as soon as it runs."""
         disk = node.disk
-        if node.lives != life or not disk.under_way:
+        if node.lives != run or not disk.under_way:
             return
         if disk.fails(self.now_us):
             self._fail_write(node)
@@ -316,28 +326,28 @@ class Cluster(World):
         disk.write(write, self.now_us)
         if write.records:
             self.checker.on_durable_promise(node.name, node.durable_promise)
-        self._persisted(node, life, serial)
+        self._persisted(node, run, serial)
 
     def _fail_write(self, node: SimulatedNode) -> None:
-        """A write that fails ends the process (es.replication.effects); whether it reached the disk is not known."""
+        """End the process after a failed write, which may or may not have reached the disk."""
         reached = 0 if self.now_us < node.disk.failing_until_us else self.between(0, 1)
         self._end(node, node.disk.reached_when_failed(reached))
         self.note(f"{node.name}'s disk fails a write: its process ends")
 
-    def _persisted(self, node: SimulatedNode, life: int, serial: int) -> None:
-        if node.lives != life:
+    def _persisted(self, node: SimulatedNode, run: int, serial: int) -> None:
+        if node.lives != run:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._persisted, node, life, serial)
+            self._postpone(node, self._persisted, node, run, serial)
             return
         self._carry_out(node, node.replica.persisted(serial, self.clock(node.name)))
 
-    # -- the shell's other duties
+    # -- other effects
 
     def _publish(self, node: SimulatedNode, publish: Publish) -> None:
         assert node.replica is not None
         frame = publish.frame
-        batch = next(one for one in reversed(node.replica.node.chain.recent) if one.data is frame.batch)
+        batch = next(recent for recent in reversed(node.replica.node.chain.recent) if recent.data is frame.batch)
         self.checker.on_batch(batch, self.read_us(node.name))
         self._send_to_servers(node, frame)
 
@@ -370,7 +380,7 @@ class Cluster(World):
             self.checker.on_primary(node.name, epoch, node.replica)
 
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
-        """Right only on a disk that has forgotten what it called durable; an operator must rebuild it."""
+        """Handle a halt. It is a violation unless the node's disk lost durable writes and must be rebuilt."""
         if halt.code != "ROLLED_BACK" or not node.disk.forgot:
             raise Violation("halt", f"{node.name} halted: {halt.code}: {halt.sentence}")
         node.disk.refused = halt.sentence
@@ -386,11 +396,11 @@ class Cluster(World):
         if effect.batch is None:
             self.checker.on_read(node.name, replica.node.commit_seq)
         else:
-            self.rebuilding.on_commit([one.disk for one in self.nodes.values()], effect.batch)
-        spoken_for = effect.batch or replica.node.chain.batch_at(replica.node.commit_seq)
-        if spoken_for is not None:
+            self.rebuilding.on_commit([other.disk for other in self.nodes.values()], effect.batch)
+        reported_batch = effect.batch or replica.node.chain.batch_at(replica.node.commit_seq)
+        if reported_batch is not None:
             needed = len(register.in_sync) if effect.batch is not None else 1
-            holders = sum(one.disk.held(spoken_for, one.member not in node.heard) for one in self.nodes.values())
+            holders = sum(n.disk.held(reported_batch, n.member not in node.heard) for n in self.nodes.values())
             self.checker.on_copies(node.name, effect.copies, needed, holders)
         for _, _, seq in effect.answers:
             hash_: bytes | None = None
@@ -419,24 +429,25 @@ class Cluster(World):
         node.replica = None
         node.paused_until_us = 0
 
-    # -- facts
+    # -- cluster state
 
     def active(self) -> list[str]:
-        """Nodes that believe they serve."""
+        """Return the names of the nodes that consider themselves active."""
         return [name for name, node in self.nodes.items() if node.replica is not None and node.replica.active]
 
     def in_sync(self) -> bool:
-        """One node serves, and the register counts both in, with the disks that they have now."""
-        counted = all(node.member in self.register.in_sync for node in self.nodes.values())
-        return counted and len(self.active()) == 1
+        """Return whether exactly one node is active and the register lists every node, with its current disk."""
+        all_in_sync = all(node.member in self.register.in_sync for node in self.nodes.values())
+        return all_in_sync and len(self.active()) == 1
 
     def settled(self) -> bool:
-        """In sync, both logs equal and committed to the end, nothing under way."""
+        """Return whether the cluster is in sync and idle, with equal logs that are fully committed and applied."""
         replicas = [node.replica for node in self.nodes.values()]
-        ends = {(one.node.chain.head, one.node.commit_seq, one.node.fold.seq) for one in replicas if one is not None}
+        running = [replica.node for replica in replicas if replica is not None]
+        ends = {(node.chain.head, node.commit_seq, node.fold.seq) for node in running}
         busy = any(replica is None or replica.node.writing for replica in replicas)
         return self.in_sync() and not busy and len(ends) == 1 and all(head.seq == c == f for head, c, f in ends)
 
     def logs(self) -> dict[str, EventLog]:
-        """Every node's disk."""
+        """Return every node's log, by node name."""
         return {name: node.log for name, node in self.nodes.items()}

@@ -1,4 +1,4 @@
-"""What schedules met of what there is to meet: transitions of roles, kinds of faults, and ordered pairs of faults."""
+"""Coverage of a simulation run: role transitions, fault kinds and ordered pairs of faults."""
 
 from __future__ import annotations
 
@@ -13,39 +13,39 @@ from es.testing.faults import DEFAULT
 from es.testing.faulty_cluster import FaultyCluster
 
 Transition = tuple[Role, str]
-"""The role that is left, and because of what."""
+"""A role transition, identified by the previous role and the reason."""
 
 FOLLOWING = Role.FOLLOWING
 IMPOSSIBLE: frozenset[Transition] = frozenset(
     {
-        # A node claims an epoch for itself alone, and counts no other node in before it leads: while it opens that
-        # epoch no other node may promote itself. Only a register that an operator has replaced ends it.
+        # A node claims an epoch with only itself in sync and adds no other node before it leads, so no other node can
+        # be promoted while it opens the epoch. Only an operator replacing the register can interrupt that.
         (Role.OPENING, "another epoch began"),
-        # No engine holds the log here.
+        # This simulation does not use an external log engine.
         (FOLLOWING, "no server leads the engine's log"),
-        # A node halts when its own log or its peer contradicts what it knows. The checker takes that for a violation,
-        # unless a disk has forgotten; and disks lie only while the primary is heard, so that such a node follows.
-        *(one for one, role in TRANSITIONS.items() if role is Role.HALTED and one[0] is not FOLLOWING),
+        # A node halts when its log or its peer contradicts its state. The checker allows that only after a disk lost
+        # durable writes, and disks lose them only while the primary is reachable, so the halting node is a follower.
+        *(key for key, role in TRANSITIONS.items() if role is Role.HALTED and key[0] is not FOLLOWING),
     }
 )
-"""What no schedule can meet while the protocol is whole."""
+"""Transitions that cannot occur in a simulation of the correct protocol."""
 
-POSSIBLE: tuple[Transition, ...] = tuple(one for one in TRANSITIONS if one not in IMPOSSIBLE)
+POSSIBLE: tuple[Transition, ...] = tuple(transition for transition in TRANSITIONS if transition not in IMPOSSIBLE)
 KINDS = DEFAULT.kinds
 NEED_BOTH = ("wipe", "damage", "lying disk", "lost lease", "one stays down")
-"""What strikes only where two nodes run, or are counted in."""
+"""Fault kinds that require both nodes to be running or in sync."""
 
 PAIRS = tuple(
     (first, second)
     for first, second in product(KINDS, repeat=2)
-    # Nothing strikes after a disk has lied, until its node must have been found out: that is beyond the aftermath.
+    # After a lying disk, no fault is injected until it must have been detected, which is too late to form a pair.
     if first != "lying disk" and not (first == "one stays down" and second in NEED_BOTH)
 )
-"""(first, second): the second struck while the first was in effect, or soon after (es.testing.injector)."""
+"""Possible pairs (first, second), where the second fault starts during or shortly after the first."""
 
 
 class WatchedCluster(FaultyCluster):
-    """A cluster that counts its nodes' transitions."""
+    """A simulated cluster that counts its nodes' role transitions."""
 
     def __init__(self, *arguments: Any) -> None:
         self.transitions: Counter[Transition] = Counter()
@@ -58,13 +58,13 @@ class WatchedCluster(FaultyCluster):
         super()._role_changed(node, change)
 
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
-        """A process begins by following; that it halts is the one transition it does not report as such."""
+        """Count the halt, which is the only transition without a `RoleChanged` effect. Processes start as followers."""
         self.transitions[self._roles.get((node.name, node.lives), FOLLOWING), "it must not go on"] += 1
         super()._halted(node, halt)
 
 
 class Coverage(NamedTuple):
-    """How often each was met."""
+    """How often each role transition, fault kind and pair of faults occurred."""
 
     transitions: Counter[Transition]
     faults: Counter[str]
@@ -76,24 +76,24 @@ class Coverage(NamedTuple):
         )  # fmt: skip
 
     def counts(self) -> dict[str, dict[str, int]]:
-        """By `transitions`, `faults` and `pairs`: how often each was met that can be met, by its name."""
+        """Return the count of every possible item by name, grouped under `transitions`, `faults` and `pairs`."""
         return {
             "transitions": {
-                f"{before.value} -> {TRANSITIONS[before, why].value}: {why}": self.transitions[before, why]
-                for before, why in POSSIBLE
+                f"{before.value} -> {TRANSITIONS[before, reason].value}: {reason}": self.transitions[before, reason]
+                for before, reason in POSSIBLE
             },
             "faults": {kind: self.faults[kind] for kind in KINDS},
             "pairs": {f"{first}, then {second}": self.pairs[first, second] for first, second in PAIRS},
         }
 
     def never_met(self) -> dict[str, list[str]]:
-        """As `counts`, the names only of what no schedule met: the blind spots."""
-        return {what: [name for name, times in counts.items() if not times] for what, counts in self.counts().items()}
+        """Return the names of the items that never occurred, grouped as in `counts`."""
+        return {group: [name for name, times in counts.items() if not times] for group, counts in self.counts().items()}
 
     def figures(self) -> str:
-        """Such as `transitions 9 of 9, faults 9 of 9, pairs 80 of 81`."""
+        """Return a summary such as `transitions 9 of 9, faults 9 of 9, pairs 80 of 81`."""
         counts = self.counts().items()
-        return ", ".join(f"{what} {sum(map(bool, every.values()))} of {len(every)}" for what, every in counts)
+        return ", ".join(f"{group} {sum(map(bool, items.values()))} of {len(items)}" for group, items in counts)
 
 
 NOT_COVERED = Coverage(Counter(), Counter(), Counter())

@@ -1,11 +1,14 @@
-"""Schedules that chance hardly ever draws: each leads straight to the place where one rule alone prevents the worst.
-They belong to the suite: the whole protocol passes them, and the mutant of that rule does not."""
+"""Hand-written schedules for situations that random schedules rarely reach.
+
+In each one, a single protocol rule prevents a failure. The correct protocol passes them all, and the mutant that breaks
+the rule fails. See `es.testing.scenario` for the script syntax.
+"""
 
 from __future__ import annotations
 
 DIRECTED: dict[str, str] = {
     "late promise": """
-# A backup that has claimed the next epoch no longer renews the lease of this one's primary (R5, R7).
+# A backup that has claimed the next epoch no longer renews the current primary's lease (R5, R7).
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -23,7 +26,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "read without a lease": """
-# A primary that is cut off answers no read once another may lead (R7).
+# An isolated primary stops serving reads before another node can lead (R7).
 > run 1000
 > cut a w
 > cut a b
@@ -34,7 +37,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "acknowledgement of any epoch": """
-# What a backup acknowledged in an epoch that is over says nothing about this one: it has been cut back since (R1, R2).
+# An acknowledgement from a past epoch is invalid, because the backup's log may have been truncated (R1, R2).
 > run 1000
 > hold Ack b -> a
 > stall a 30
@@ -60,7 +63,7 @@ DIRECTED: dict[str, str] = {
 > run 1000
 """,
     "no epoch fence": """
-# A frame of an epoch that is over fits the chain, but its primary has lost it and leads on without it (R2).
+# A frame from a past epoch fits the backup's chain, but the primary lost that batch and continues without it (R2).
 > run 1000
 > hold Frame a -> b
 > stall a 2000
@@ -76,7 +79,7 @@ DIRECTED: dict[str, str] = {
 > run 1000
 """,
     "cut batch read from the log": """
-# What a returning node has cut off says nothing any more, though its disk still holds it: nor does a late answer (R8).
+# A rejoining node ignores truncated batches that are still on its disk, and late replies about them (R8).
 > run 1000
 > hold Frame a -> b
 > credit p 1 at a
@@ -99,8 +102,8 @@ DIRECTED: dict[str, str] = {
 > run 1500
 """,
     "write counted beyond a cut": """
-# What was under way when the chain was cut counts as durable only up to the cut: the writes before it are still to come
-# back, and what replaces their batches is not on the disk yet (R2, R8).
+# Writes in flight during a truncation are durable only up to the truncation point. They complete later, while the
+# batches that replace theirs are not yet on disk (R2, R8).
 > run 1000
 > stall b 100
 > stall a 2500
@@ -123,8 +126,8 @@ DIRECTED: dict[str, str] = {
 > run 1500
 """,
     "pending given up without asking": """
-# A backup that may have been counted in already is required until the witness has said otherwise: the answer to the
-# swap that counts it in may merely be late (R4).
+# A pending backup stays required until the witness says otherwise, because the swap that adds it to the in-sync set may
+# have succeeded with a delayed reply (R4).
 > run 1000
 > crash b
 > run 1000
@@ -141,7 +144,7 @@ DIRECTED: dict[str, str] = {
 > run 1000
 """,
     "promise not stored": """
-# A backup that has claimed the next epoch and restarts has not forgotten it: it renews no lease of this one (R5).
+# A backup remembers its claim on the next epoch across a restart and does not renew the old lease (R5).
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -160,7 +163,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "no grace after the own start": """
-# A backup that has just started cannot tell how long its primary has been silent: it waits for a whole grace (R5).
+# A backup that has just started cannot know how long the primary has been silent, so it waits a full grace period (R5).
 > run 1020
 > cut a w
 > run 700
@@ -174,7 +177,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "grant after the primary spoke": """
-# A grant says that the witness heard nothing. It counts only if the backup has not heard anything since either (R5).
+# A grant means that the witness has not heard the primary. It is void if the backup has heard it since (R5).
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -191,8 +194,8 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "witness grants without silence": """
-# A primary that the witness hears is not replaced because its backup does not hear it. Nothing is unsafe about it: the
-# primary's lease is over. But whoever serves would lose the lead to every link that fails (R5).
+# A primary that the witness can hear is not replaced just because its backup cannot. Replacing it would be safe, since
+# its lease has expired, but every link failure would then cause a failover (R5).
 > run 1000
 > hold CompareAndSwap a -> w
 > cut a b
@@ -202,7 +205,8 @@ DIRECTED: dict[str, str] = {
 > await a 0
 """,
     "no start barrier of the witness": """
-# Nor because the witness was down when the primary spoke last. This too costs the service, not its promises (R5).
+# A primary is not replaced just because the witness was down during its last heartbeat. This rule protects
+# availability, not safety (R5).
 > run 1000
 > hold CompareAndSwap a -> w
 > cut a b
@@ -218,7 +222,7 @@ DIRECTED: dict[str, str] = {
 > await a 0
 """,
     "lease from the arrival": """
-# A lease runs from when the beacon was sent: its acknowledgement may come as late as it likes (R7).
+# A lease starts when the beacon is sent, however late the acknowledgement arrives (R7).
 > run 1000
 > cut a w
 > hold BeaconAck b -> a
@@ -233,7 +237,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "read without the lease of pending": """
-# A backup that is being counted in may lead as soon as the witness has done it, before its primary learns (R4, R7).
+# A pending backup may lead as soon as the witness adds it to the in-sync set, before the primary knows (R4, R7).
 > run 1000
 > crash b
 > run 1000
@@ -250,7 +254,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "clock read once a turn": """
-# A primary that was frozen in the midst of a turn judges what it drains afterwards by the time it is by then (R7).
+# A primary that was frozen during a loop iteration reads the clock again before it processes more input (R7).
 > run 1000
 > stall a 40
 > credit x 1 at a
@@ -263,7 +267,7 @@ DIRECTED: dict[str, str] = {
 > run 2000
 """,
     "late acknowledgement of a replaced disk": """
-# What a disk acknowledged arrives after the disk that replaced it was heard: it is no copy any more (R1).
+# An acknowledgement from a replaced disk arrives after the new disk has made contact. It must not count (R1).
 > run 1000
 > hold Ack b -> a
 > hold BeaconAck b -> a
@@ -278,7 +282,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "replaced disk counted": """
-# A backup that is being counted in is replaced within the epoch: of its two disks one copy is left (R1).
+# The disk of a pending backup is replaced within one epoch. Its two incarnations count as one copy (R1).
 > run 1000
 > crash b
 > run 600
@@ -294,8 +298,8 @@ DIRECTED: dict[str, str] = {
 > run 320
 """,
     "swap of an earlier life": """
-# A restarted primary claims the next epoch and begins it, restarts again, and claims it once more: what the witness
-# says of that epoch now is about the life before (R6).
+# A restarted primary claims and starts the next epoch, restarts again and claims the same epoch. The witness's reply
+# about that epoch belongs to the previous process run (R6).
 > run 1000
 > crash a
 > hold CompareAndSwap a -> w
@@ -313,7 +317,7 @@ DIRECTED: dict[str, str] = {
 > run 500
 """,
     "hint believed": """
-# Who holds a server's key says that a far epoch has begun. The witness knows better (R15).
+# An attacker with a server's key announces a much later epoch. The node checks with the witness (R15).
 > run 1000
 > forge Outdated b -> a 1000000
 > run 20
@@ -324,7 +328,7 @@ DIRECTED: dict[str, str] = {
 > await b 1000
 """,
     "unconfirmed beacon believed": """
-# Likewise, that he leads it (R15).
+# An attacker with a server's key claims to lead a much later epoch. The node checks with the witness (R15).
 > run 1000
 > forge Beacon b -> a 1000000
 > run 20
@@ -336,8 +340,8 @@ DIRECTED: dict[str, str] = {
 > await a 0
 """,
     "swap that waited": """
-# A primary's swap waits at a witness that stands still. Its node is rebuilt: the disk that is gone must not be all that
-# is counted in when the witness goes on (R16).
+# A primary's swap is queued at a paused witness while the primary's disk is rebuilt. When the witness resumes, the
+# destroyed disk must not become the only in-sync member (R16).
 > run 1000
 > crash b
 > run 350
@@ -351,7 +355,7 @@ DIRECTED: dict[str, str] = {
 > await b 3000
 """,
     "speaks while stalled": """
-# A primary whose disk hangs falls silent, and its backup takes over. Otherwise nobody serves; nothing is unsafe (R9).
+# A primary whose disk hangs stops sending beacons, so its backup takes over. This protects availability (R9).
 > run 1000
 > stall a 2500
 > credit x 1 at a
@@ -359,7 +363,7 @@ DIRECTED: dict[str, str] = {
 > run 2000
 """,
     "stall never noticed": """
-# Likewise, for whom a disk can never hang (R9).
+# The same schedule, for the mutant that never detects a hanging disk (R9).
 > run 1000
 > stall a 2500
 > credit x 1 at a
@@ -367,8 +371,8 @@ DIRECTED: dict[str, str] = {
 > run 2000
 """,
     "time of a deposed primary": """
-# The wall clock stands wrong while a backup takes over late: its log's time is behind what the primary before it counts
-# alone. When that one leads again, and the clock is right, it owes by its successor's time (R13).
+# A backup takes over late while the wall clock is wrong, so its log time lags behind the isolated old primary's. When
+# the old primary leads again with a correct clock, it measures the outage from its successor's time (R13).
 > run 1000
 > jump -3600000
 > cut a b
@@ -384,7 +388,7 @@ DIRECTED: dict[str, str] = {
 > await a 3000
 """,
     "reads after handing over": """
-# A primary that has handed over the lead answers no read: its heir waits for no lease (R7, R11).
+# A primary stops serving reads when it hands over, because its successor does not wait for the lease (R7, R11).
 > run 1000
 > hold Leaving a -> b
 > leave a
@@ -399,7 +403,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "leaving of an older epoch": """
-# A primary left an epoch that its heir never took over, and leads again. What it said then is over (R11).
+# A primary hands over, its successor never takes over, and it leads again. Its old `Leaving` message is void (R11).
 > run 1000
 > hold Registered w -> a
 > run 120
@@ -424,7 +428,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "heir not asked again": """
-# A backup's disk forgot what it acknowledged, and its primary, which leaves, has not found out yet (R2, R11).
+# A backup's disk lost acknowledged writes, and the primary starts a handover before it finds out (R2, R11).
 > run 1020
 > lie b 300
 > credit x 5 at a
@@ -441,4 +445,4 @@ DIRECTED: dict[str, str] = {
 > run 500
 """,
 }
-"""By the mutant that each one finds."""
+"""Scripts, keyed by the name of the mutant that each one detects."""

@@ -1,10 +1,9 @@
-"""A simulated disk: what is durable, what is under way, and the ways in which a disk fails."""
+"""A simulated disk with durable and in-flight writes and several failure modes."""
 
 from __future__ import annotations
 
 import random
 from collections import deque
-from collections.abc import Iterable
 
 from es.codec import Batch, decode_batch, is_canonical
 from es.errors import RemoteProtocolError
@@ -14,10 +13,10 @@ from es.log.memory import MemoryLog
 
 
 class StoredLog(MemoryLog):
-    """A log whose bytes can rot."""
+    """An in-memory log whose stored bytes can be corrupted."""
 
     def copy(self) -> StoredLog:
-        """The same log, which goes its own way from here."""
+        """Return an independent copy of the log."""
         other = StoredLog(self.identity)
         other._durable = self._durable
         other._batches = list(self._batches)
@@ -25,22 +24,22 @@ class StoredLog(MemoryLog):
         return other
 
     def holds(self, batch: Batch) -> bool:
-        """Whether this very batch is durable here."""
+        """Return whether the log contains exactly this batch."""
         stored = self.batch_at(batch.last_seq)
         return stored is not None and stored.hash == batch.hash
 
     def flip_bit(self, draw: random.Random) -> bool:
-        """One bit of one stored batch turns over; False if there is none."""
+        """Flip one random bit in a stored batch. Return False if the log is empty."""
         if not self._batches:
             return False
-        place = draw.randrange(len(self._batches))
-        data = bytearray(self._batches[place].data)
+        index = draw.randrange(len(self._batches))
+        data = bytearray(self._batches[index].data)
         data[draw.randrange(len(data))] ^= 1 << draw.randrange(8)
-        self._batches[place] = self._batches[place]._replace(data=bytes(data))
+        self._batches[index] = self._batches[index]._replace(data=bytes(data))
         return True
 
     def damage(self) -> str | None:
-        """What the log's own rules find wrong with the stored bytes, as es.log.verify walks them; None if nothing."""
+        """Verify the stored bytes as `es.log.verify` does, and return the first problem or None."""
         head = EMPTY
         for stored in self._batches:
             try:
@@ -54,10 +53,10 @@ class StoredLog(MemoryLog):
 
 
 class SimulatedDisk:
-    """One node's disk; it outlives the process. Times are the cluster's, in µs.
+    """A node's disk, which survives process restarts. Times are simulation times in µs.
 
-    `log` is what a process reads. `under_way` are writes that were not yet reported durable. While the disk lies,
-    what it calls durable is only in its cache: a loss of power leaves a prefix of that.
+    `log` is the content that a process reads, and `under_way` holds writes not yet reported as durable. A lying disk
+    reports writes as durable while they are only cached; a power loss then keeps only a prefix of them.
     """
 
     def __init__(self, cluster_id: str, node: str) -> None:
@@ -65,52 +64,54 @@ class SimulatedDisk:
         self.node = node
         self.incarnations = 0
         self.replaced: tuple[StoredLog, ...] = ()
-        """What every incarnation before had called durable."""
+        """The logs that earlier incarnations had reported as durable."""
         self.log = self._empty_log()
-        self._begin()
+        self._reset()
 
     def replace(self) -> None:
-        """An empty disk in its place: another incarnation."""
-        self.replaced = (*self.replaced, *self._called_durable())
+        """Replace the disk with an empty one that has a new incarnation."""
+        self.replaced = (*self.replaced, *self._reported_durable())
         self.log = self._empty_log()
-        self._begin()
+        self._reset()
 
     def _empty_log(self) -> StoredLog:
         self.incarnations += 1
         return StoredLog(Identity(self.cluster_id, self.node, f"{self.node}{self.incarnations}"))
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         self.under_way: deque[tuple[int, Write]] = deque()
         self.free_us = 0
         self.fails_next = False
         self.failing_until_us = 0
         self.refused = ""
-        """Why no process can run on it: it was found damaged, or to have forgotten."""
+        """Why no process may start on this disk (damage or lost writes), or empty."""
         self.rotten = False
         self.forgotten: StoredLog | None = None
-        """What it had called durable when it last forgot some of it, if ever."""
+        """The log as reported durable just before the disk last lost writes, or None if it never did."""
         self._lies_until_us = 0
         self._flushed: StoredLog | None = None
         self._cached: list[Write] = []
 
     @property
     def forgot(self) -> bool:
-        """Whether it has lost anything that it had called durable."""
+        """Whether the disk has lost writes that it had reported as durable."""
         return self.forgotten is not None
 
     def held(self, batch: Batch, or_before: bool) -> bool:
-        """Whether it calls this very batch durable, or did before it forgot. With `or_before` also before it was
-        replaced, however often: its node said so, and that may be under way, or wait for the primary's own disk, for
-        longer than it takes to begin anew."""
-        return any(log.holds(batch) for log in (*self._called_durable(), *(self.replaced if or_before else ())))
+        """Return whether the disk reports this batch as durable, or did so before it lost writes.
 
-    def _called_durable(self) -> tuple[StoredLog, ...]:
+        With `or_before`, also check all earlier incarnations. Their acknowledgements may be in flight, or waiting for
+        the primary's own disk, for longer than it takes to replace a disk.
+        """
+        return any(log.holds(batch) for log in (*self._reported_durable(), *(self.replaced if or_before else ())))
+
+    def _reported_durable(self) -> tuple[StoredLog, ...]:
         return (self.log,) if self.forgotten is None else (self.log, self.forgotten)
 
     # -- writes
 
     def write(self, write: Write, now_us: int) -> None:
-        """What the process will call durable."""
+        """Apply a write that will be reported as durable. A lying disk only caches it."""
         if now_us < self._lies_until_us:
             if self._flushed is None:
                 self._flushed = self.log.copy()
@@ -121,57 +122,54 @@ class SimulatedDisk:
         self.log.write(write)
 
     def fails(self, now_us: int) -> bool:
-        """Whether the write that is about to be durable fails."""
+        """Return whether the write now completing fails, consuming a one-time failure."""
         failing = self.fails_next or now_us < self.failing_until_us
         self.fails_next = False
         return failing
 
     def is_well(self, now_us: int) -> bool:
-        """Whether it neither hangs nor is about to fail a write."""
+        """Return whether the disk is idle and no write failure is scheduled."""
         return self.free_us <= now_us and not self.fails_next and now_us >= self.failing_until_us
 
     @property
     def at_risk(self) -> int:
-        """Writes that a loss of power may undo: those under way, and those a lying disk only cached."""
+        """Number of writes that a power loss could undo: those in flight and those that a lying disk only cached."""
         return len(self._cached) + len(self.under_way)
 
     def lose_power(self, kept: int) -> None:
-        """Of the writes at risk the first `kept` are on the disk, the others are gone."""
+        """Simulate a power loss that keeps only the first `kept` of the writes at risk."""
         at_risk = [*self._cached, *(write for _, write in self.under_way)]
         if self._flushed is not None:
             if kept < len(self._cached):
                 self.forgotten = self.log
             self.log = self._flushed
-        self._apply(at_risk[:kept])
+        for write in at_risk[:kept]:
+            self.log.write(write)
         self._lies_until_us, self._flushed, self._cached = 0, None, []
         self.under_way.clear()
 
     def reached_when_failed(self, reached: int) -> int:
-        """How many of the writes at risk are on the disk when the oldest one under way fails."""
+        """Return how many writes at risk survive a write failure: all cached ones, plus `reached` in-flight ones."""
         return len(self._cached) + reached
-
-    def _apply(self, writes: Iterable[Write]) -> None:
-        for write in writes:
-            self.log.write(write)
 
     # -- failures
 
     def lie(self, until_us: int) -> None:
-        """Until then a flush returns before anything is on the disk."""
+        """Report writes as durable without flushing them, until `until_us`."""
         self._lies_until_us = until_us
 
     def rot(self, draw: random.Random) -> bool:
-        """A bit flips in a place that is not read until the next start."""
+        """Flip a stored bit, which goes unnoticed until the next start. Return whether the disk is now corrupt."""
         self.rotten = self.log.flip_bit(draw) or self.rotten
         return self.rotten
 
     def recover(self) -> None:
-        """It fails no more, and what it had only cached is on the disk."""
+        """Clear all scheduled failures and flush the cached writes."""
         self.fails_next, self.failing_until_us = False, 0
         self._lies_until_us, self._flushed, self._cached = 0, None, []
 
     def refusal(self) -> str:
-        """What a process that starts on this disk finds wrong with it; empty if nothing."""
+        """Return why a process would refuse to start on this disk, or an empty string."""
         if self.rotten and not self.refused:
             self.refused = self.log.damage() or ""
         return self.refused

@@ -1,4 +1,4 @@
-"""Which faults a schedule meets, and how often: a profile in numbers, drawn from by the cluster's seed."""
+"""Fault profiles: which faults a schedule injects, and how often."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 RATES = ("loss", "duplication", "slow", "fsync_stall")
-"""The fields of a profile that are probabilities, by name: what `calmed` can take away."""
+"""Names of the profile's probability fields, which `FaultProfile.calmed` can set to zero."""
 
 
 @dataclass(slots=True, frozen=True)
 class FaultProfile:
-    """Probabilities are per message or per write; `*_every_ms` are mean intervals of single faults."""
+    """Fault rates and durations. Probabilities are per message or per write; `*_every_ms` are mean intervals."""
 
     loss: float = 0.02
     duplication: float = 0.02
@@ -26,7 +26,7 @@ class FaultProfile:
     down_ms_max: int = 1_500
     cut_ms_max: int = 1_500
     leave_every_ms: int = 0
-    """Mean interval of planned switchovers and orderly ends; 0: there are none."""
+    """Mean interval between planned switchovers or graceful shutdowns. 0 disables them."""
 
     weights: tuple[tuple[str, int], ...] = (
         ("crash", 4),
@@ -50,19 +50,22 @@ class FaultProfile:
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """Every kind of fault that may strike."""
+        """The names of all fault kinds in this profile."""
         return tuple(kind for kind, _ in self.weights)
 
     def calmed(self, names: Iterable[str]) -> FaultProfile:
-        """This profile with some of its RATES at zero."""
+        """Return a copy of the profile with the named `RATES` set to zero."""
         zeros: dict[str, Any] = dict.fromkeys(names, 0.0)
         assert zeros.keys() <= set(RATES)
         return replace(self, **zeros)
 
     @staticmethod
     def drawn(seed: int) -> FaultProfile:
-        """A profile of this seed's own: what is rare in one schedule is frequent in another, so that combinations
-        occur that one average profile would hardly ever meet (swarm testing, Groce et al., ISSTA 2012)."""
+        """Return a random profile for `seed`.
+
+        Varying the profile makes rare faults frequent in some schedules, which produces combinations that one average
+        profile would seldom reach (swarm testing, Groce et al., ISSTA 2012).
+        """
         draw = random.Random(f"profile {seed}")
         return replace(
             DEFAULT,
@@ -74,10 +77,10 @@ class FaultProfile:
             pause_ms_max=draw.choice((700, 2_000)),
             down_ms_max=draw.choice((100, 500, 1_500)),
             cut_ms_max=draw.choice((700, 1_500)),
-            leave_every_ms=0 if seed % 8 != 6 else 700,  # not drawn: that would move every other schedule
+            leave_every_ms=0 if seed % 8 != 6 else 700,  # not random: an extra draw would change existing schedules
         )
 
 
 DEFAULT = FaultProfile()
 CALM = FaultProfile(loss=0, duplication=0, slow=0, fsync_stall=0, fault_every_ms=1 << 40)
-"""No faults at all: the schedule of a healing phase."""
+"""A profile without faults, used after healing."""

@@ -1,5 +1,8 @@
-"""A virtual cluster and what can be done to it: crashes and freezes of its processes, disks that fail, lie, hang, rot
-and are replaced, a witness that dies or stands still, a server that only those who read still reach; and healing."""
+"""A simulated cluster with operations that inject and heal faults.
+
+Processes, including the witness, can crash or freeze. Disks can fail, hang, lose flushed writes, become corrupt or be
+replaced. A server can be made reachable by readers only.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ BEACONS: Final = "beacons"
 REPAIR: Final = "repair"
 FROM_WITNESS: Final = "witness"
 SOURCES: Final = (REQUESTS, WRITER, BATCHES, BEACONS, REPAIR, FROM_WITNESS)
-"""What a server's loop drains, one after another."""
+"""The input sources that a server's event loop drains in turn."""
 
 _SOURCE_OF: dict[type[Message], str] = {
     Frame: BATCHES, Beacon: BEACONS, Registered: FROM_WITNESS, Granted: FROM_WITNESS
@@ -31,19 +34,19 @@ _SOURCE_OF: dict[type[Message], str] = {
 
 SLOT_US: Final = 25
 TURN_US: Final = SLOT_US * len(SOURCES)
-"""How long the rest of a turn takes, in which one source after another is drained."""
+"""Time to drain all sources in one loop iteration."""
 
 WITNESS_TURN_US: Final = 200
 LOOK_EVERY_US: Final = 700
-"""How often it is looked at whether a process that ends has left."""
+"""Interval for polling whether a terminating process has finished its handover."""
 
 READ_EVERY_US: Final = 20_000
 READER: Final = "reader"
-"""The waiter of reads that the cluster itself asks."""
+"""The waiter id of reads issued by the simulator itself."""
 
 
 class Look:
-    """A Machine (es.machine) with nothing to remember: every command is a read, whatever else a cluster is about."""
+    """A stateless `Machine` that treats every command as a read, so that any simulated cluster can serve reads."""
 
     name = "look"
     layout = 1
@@ -64,18 +67,21 @@ class Look:
         return ()
 
     def extend(self, by_us: int) -> None:
-        """Nothing is due, ever."""
+        """Do nothing: there are no deadlines."""
 
     def to_plain(self) -> Plain:
         return None
 
     def restore(self, plain: None) -> None:
-        """See `to_plain`."""
+        """Do nothing: there is no state."""
 
 
 class FrozenTurn(NamedTuple):
-    """A turn of a process's loop that began at `read_us` with this reading of its clocks and goes on from `thaws_us`:
-    `ready` are the sources that it drains, in this order; the others wait for the next turn."""
+    """An event loop iteration that was frozen after reading the clock.
+
+    It took `reading` at `read_us` and resumes at `thaws_us`. It then drains the `ready` sources in order; other sources
+    wait for the next iteration.
+    """
 
     read_us: int
     reading: Instant
@@ -83,15 +89,17 @@ class FrozenTurn(NamedTuple):
     ready: Sequence[str]
 
     def is_old_for(self, source: str, now_us: int) -> bool:
-        """Whether what a source gives at that time is drained with the reading from before the freeze. A server's shell
-        reads anew for every source, so that only the first can be affected, and not by what comes once it is drained;
-        links read once more after they have drained, and what the writer has finished releases no request that was
-        drained after its reading."""
+        """Return whether input from `source` at `now_us` is processed with the clock reading from before the freeze.
+
+        A server reads the clock again for each source, so only the first source can be affected, and only while it is
+        being drained. That matters only for requests: peer links read the clock again after draining, and a completed
+        write never releases a request that was drained after its clock reading.
+        """
         return source == REQUESTS and self.ready[0] == source and now_us < self.thaws_us + SLOT_US
 
 
 class FaultyCluster(Cluster):
-    """See the module. Its nodes bear Look beside the machines of the application."""
+    """A `Cluster` with fault injection operations. Each node runs `Look` in addition to the application's machines."""
 
     def __init__(
         self,
@@ -103,7 +111,7 @@ class FaultyCluster(Cluster):
         servers: Sequence[str] = tuple(PEER),
     ) -> None:
         self._turns: dict[str, FrozenTurn] = {}
-        self._rests: dict[str, FrozenTurn] = {}
+        self._resuming_turns: dict[str, FrozenTurn] = {}
         self._dies_saving_us: int | None = None
         self._witness_thaws_us = 0
         self._retired: set[str] = set()
@@ -116,33 +124,35 @@ class FaultyCluster(Cluster):
     # -- processes and disks
 
     def crash(self, name: str, keep: Callable[[int], int] | None = None) -> None:
-        """kill -9 and power loss at once: of the writes at risk any prefix may have reached the disk. `keep`
-        chooses how many; by default the seed does."""
+        """Kill a node and cut its power, so that only a prefix of the writes at risk reaches the disk.
+
+        `keep` maps the number of writes at risk to the number that survive. By default the number is random.
+        """
         node = self.nodes[name]
         at_risk = node.disk.at_risk
         self._end(node, keep(at_risk) if keep is not None else self.between(0, at_risk))
         self.note(f"{name} crashed")
 
     def restart(self, name: str) -> None:
-        """Start a node's process again on its disk, if it is down and not retired."""
+        """Restart a node from its disk, if it is down and not retired."""
         if self.nodes[name].replica is None and name not in self._retired:
             self._boot(self.nodes[name])
             if self.nodes[name].replica is not None:
                 self.note(f"{name} restarted")
 
     def retire(self, name: str) -> None:
-        """Crash a node that nothing starts again but `bring_back` and healing."""
+        """Crash a node and keep it down until `bring_back` or `heal` is called."""
         self.crash(name)
         self._retired.add(name)
 
     def bring_back(self, name: str) -> None:
-        """Start a retired node."""
+        """Restart a retired node."""
         if name in self._retired:
             self._retired.remove(name)
             self.restart(name)
 
     def wipe(self, name: str) -> None:
-        """Replace a node's disk by an empty one; its process must be down."""
+        """Replace a node's disk with an empty one. The process must be down."""
         assert self.nodes[name].replica is None
         self.nodes[name].disk.replace()
         self.checker.forget_promise(name)
@@ -150,52 +160,52 @@ class FaultyCluster(Cluster):
         self.note(f"{name} wiped")
 
     def rebuild(self, name: str) -> None:
-        """What an operator does about a disk that its node refuses: begin anew from the peer."""
+        """If the node refused to start on its disk, wipe the disk and restart the node to resync from its peer."""
         if self.nodes[name].disk.refused:
             self.wipe(name)
             self.restart(name)
 
     def fail_fsync(self, name: str, duration_us: int = 0) -> None:
-        """The next write fails, and so does every other one for so long (a full disk, one mounted read-only)."""
+        """Make the next write fail, and all writes for `duration_us`, as on a full or read-only disk."""
         self.nodes[name].disk.fails_next = True
         self.nodes[name].disk.failing_until_us = self.now_us + duration_us
         self.note(f"{name}'s disk fails" + (f" for {duration_us // 1000} ms" if duration_us else " once"))
 
     def mend_disk(self, name: str) -> None:
-        """The disk fails no more, and what it had only cached is on it."""
+        """Clear a disk's scheduled failures and flush its cached writes."""
         self.nodes[name].disk.recover()
 
     def lie(self, name: str, duration_us: int) -> None:
-        """The disk calls durable what it has only cached; a crash in this time forgets some of it."""
+        """Make a disk report cached writes as durable for `duration_us`. A crash in that time can lose them."""
         self.nodes[name].disk.lie(self.now_us + duration_us)
         self.note(f"{name}'s disk lies for {duration_us // 1000} ms")
 
     def damage(self, name: str) -> bool:
-        """A bit flips on the disk; found at the next start. False if there is nothing on it yet."""
+        """Flip a bit on a node's disk, to be detected at the next start. Return False if the log is empty."""
         rotten = self.nodes[name].disk.rot(self.random)
         self.note(f"{name}'s disk has a flipped bit")
         return rotten
 
     def pause(self, name: str, duration_us: int) -> None:
-        """SIGSTOP, and SIGCONT later."""
+        """Pause a node for `duration_us`, as with SIGSTOP and SIGCONT."""
         node = self.nodes[name]
         node.paused_until_us = max(node.paused_until_us, self.now_us + duration_us)
         self.note(f"{name} paused for {duration_us // 1000} ms")
 
     def stall(self, name: str, duration_us: int) -> None:
-        """The disk hangs: no write is through before `duration_us` have passed."""
+        """Make a node's disk hang, delaying new writes by `duration_us`."""
         disk = self.nodes[name].disk
         disk.free_us = max(disk.free_us, self.now_us) + duration_us
         self.note(f"{name}'s disk hangs for {duration_us // 1000} ms")
 
-    # -- leaving in good order
+    # -- switchover and graceful shutdown
 
     def leave(self, name: str) -> None:
-        """A planned switchover."""
+        """Start a planned switchover away from the node."""
         self._leave(name, ends=False)
 
     def end(self, name: str, down_us: int) -> None:
-        """SIGTERM: the process leaves, ends with all its writes done, and is started again after `down_us`."""
+        """Shut a node down gracefully, as with SIGTERM, keeping all its writes. Restart it after `down_us`."""
         if self._leave(name, ends=True):
             self._end_if_left(self.nodes[name], self.nodes[name].lives, down_us)
 
@@ -207,33 +217,35 @@ class FaultyCluster(Cluster):
         self._carry_out(node, node.replica.leave(self.clock(name), ends=ends))
         return True
 
-    def _end_if_left(self, node: SimulatedNode, life: int, down_us: int) -> None:
-        if node.replica is None or node.lives != life:
+    def _end_if_left(self, node: SimulatedNode, run: int, down_us: int) -> None:
+        if node.replica is None or node.lives != run:
             return
         if node.paused_until_us > self.now_us or not node.replica.has_left(self.clock(node.name)):
-            self.after(LOOK_EVERY_US, self._end_if_left, node, life, down_us)
+            self.after(LOOK_EVERY_US, self._end_if_left, node, run, down_us)
             return
         self._end(node, node.disk.at_risk)
         self.note(f"{node.name} ended")
         self.after(0 if self._is_healed else down_us, self.restart, node.name)
 
-    # -- a freeze within a turn
+    # -- freezing within a loop iteration
 
     def freeze(self, name: str, duration_us: int, ready: Sequence[str]) -> None:
-        """SIGSTOP within a turn, after the clock was read and before these SOURCES were drained; SIGCONT later.
-        At least one was ready, or the loop would still wait."""
+        """Pause a node after its event loop has read the clock but before it has drained the `ready` sources.
+
+        `ready` is taken from `SOURCES` and must not be empty, because the loop would otherwise still be polling.
+        """
         assert ready
         self._turns[name] = FrozenTurn(self.now_us, self.clock(name), self.now_us + duration_us, ready)
         self.pause(name, duration_us)
         self.note(f"{name} has yet to drain {', '.join(ready)}")
 
     def clock(self, process: str) -> Instant:
-        rest = self._rests.get(process)
-        return super().clock(process) if rest is None else rest.reading
+        turn = self._resuming_turns.get(process)
+        return super().clock(process) if turn is None else turn.reading
 
     def read_us(self, process: str) -> int:
-        rest = self._rests.get(process)
-        return super().read_us(process) if rest is None else rest.read_us
+        turn = self._resuming_turns.get(process)
+        return super().read_us(process) if turn is None else turn.read_us
 
     def run_at(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0) and arguments[:1] != (READER,):
@@ -244,43 +256,43 @@ class FaultyCluster(Cluster):
     def _deliver(self, name: str, message: Message, sender: str) -> None:
         self._drain(_SOURCE_OF.get(type(message), REPAIR), name, super()._deliver, name, message, sender)
 
-    def _persisted(self, node: SimulatedNode, life: int, serial: int) -> None:
-        self._drain(WRITER, node.name, super()._persisted, node, life, serial)
+    def _persisted(self, node: SimulatedNode, run: int, serial: int) -> None:
+        self._drain(WRITER, node.name, super()._persisted, node, run, serial)
 
     def _drain(self, source: str, name: str, call: Callable[..., None], *arguments: Any) -> None:
-        """`call` with the reading that its source has: an old one, if this is the rest of a frozen turn."""
+        """Run `call`, using the clock reading from before a freeze if that still applies to `source`."""
         turn = self._turns.get(name)
-        if turn is not None and self._is_rest(name, turn) and turn.is_old_for(source, self.now_us):
-            self._rests[name] = turn
+        if turn is not None and self._is_resuming(name, turn) and turn.is_old_for(source, self.now_us):
+            self._resuming_turns[name] = turn
             call(*arguments)
-            del self._rests[name]
+            del self._resuming_turns[name]
         else:
-            self._read_anew(name)
+            self._refresh_clock(name)
             call(*arguments)
 
-    def _flush(self, node: SimulatedNode, life: int) -> None:
-        self._read_anew(node.name)
-        super()._flush(node, life)
+    def _flush(self, node: SimulatedNode, run: int) -> None:
+        self._refresh_clock(node.name)
+        super()._flush(node, run)
 
-    def _wake(self, node: SimulatedNode, life: int) -> None:
-        self._read_anew(node.name)
-        super()._wake(node, life)
+    def _wake(self, node: SimulatedNode, run: int) -> None:
+        self._refresh_clock(node.name)
+        super()._wake(node, run)
 
-    def _read_anew(self, name: str) -> None:
-        """Once a process has read its clocks again, nothing is drained with a reading from before its freeze."""
+    def _refresh_clock(self, name: str) -> None:
+        """Discard the clock reading from before a freeze once the process has resumed."""
         turn = self._turns.get(name)
         if turn is not None and turn.thaws_us <= self.now_us:
             del self._turns[name]
 
-    def _is_rest(self, name: str, turn: FrozenTurn) -> bool:
-        """Whether a process is in the rest of a turn in which it was frozen. A turn that is over is forgotten."""
+    def _is_resuming(self, name: str, turn: FrozenTurn) -> bool:
+        """Return whether the process is finishing the frozen iteration. Discard the iteration once it is over."""
         if self.now_us >= turn.thaws_us + TURN_US:
             del self._turns[name]
             return False
         return turn.thaws_us <= self.now_us and self.nodes[name].paused_until_us == turn.thaws_us
 
     def _turn_of(self, name: str) -> FrozenTurn | None:
-        """The turn in which a process was frozen, unless it has crashed, healed or paused again since."""
+        """Return the iteration in which the process is frozen, or None if it has since crashed or been paused again."""
         turn = self._turns.get(name)
         return turn if turn is not None and self.nodes[name].paused_until_us == turn.thaws_us else None
 
@@ -289,10 +301,11 @@ class FaultyCluster(Cluster):
         if node.replica is None or turn is None:
             super()._postpone(node, call, *arguments)
         else:
-            self.after(turn.thaws_us - self.now_us + self._moment(turn, call, arguments), call, *arguments)
+            self.after(turn.thaws_us - self.now_us + self._resume_delay_us(turn, call, arguments), call, *arguments)
 
-    def _moment(self, turn: FrozenTurn, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
-        """When after the thaw: what is ready source by source, then the end of the turn, then everything else."""
+    def _resume_delay_us(self, turn: FrozenTurn, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
+        """Return the delay of `call` after resuming: ready sources run in order, then the timers and all other input.
+        """
         if call in (self._wake, self._flush):
             return TURN_US
         source = (
@@ -300,13 +313,13 @@ class FaultyCluster(Cluster):
             else REQUESTS if call == self.run_at
             else _SOURCE_OF.get(type(arguments[1]), REPAIR)
         )  # fmt: skip
-        place = turn.ready.index(source) if source in turn.ready else len(SOURCES)
-        return place * SLOT_US + self.between(1, SLOT_US - 1)
+        slot = turn.ready.index(source) if source in turn.ready else len(SOURCES)
+        return slot * SLOT_US + self.between(1, SLOT_US - 1)
 
     # -- the witness
 
     def crash_witness(self, down_us: int) -> None:
-        """Stop the witness. Its register is on its disk: the new one perhaps, if it was saving one."""
+        """Crash the witness and restart it after `down_us`. A register that was being saved may or may not survive."""
         if self._saving is not None and self._witness_draw.randint(0, 1):
             self._store(self._saving.register)
         self.witness, self._saving = None, None
@@ -314,7 +327,7 @@ class FaultyCluster(Cluster):
         self.after(down_us, self.restart_witness)
 
     def crash_witness_saving(self, down_us: int) -> None:
-        """Stop the witness while it next saves: whether the register reaches its disk or not, no server is told."""
+        """Crash the witness during its next save, before it replies. The new register may or may not survive."""
         self._dies_saving_us = down_us
 
     def _save(self, register: Register, then: Sequence[WitnessEffect]) -> Saving:
@@ -329,7 +342,7 @@ class FaultyCluster(Cluster):
             self.crash_witness(down_us)
 
     def restart_witness(self) -> None:
-        """Start the witness again on its register, if it is down; one that stood still goes on."""
+        """Resume the witness if it is paused, and restart it from its stored register if it is down."""
         self._witness_thaws_us = 0
         if self.witness is None:
             self._clock_of(WITNESS).reboot(self.now_us)
@@ -337,7 +350,7 @@ class FaultyCluster(Cluster):
             self.note("w restarted")
 
     def pause_witness(self, duration_us: int) -> None:
-        """SIGSTOP for the witness, and SIGCONT later: what is sent to it waits."""
+        """Pause the witness for `duration_us`, as with SIGSTOP and SIGCONT. Messages to it are queued."""
         self._witness_thaws_us = self.now_us + duration_us
         self.note(f"w paused for {duration_us // 1000} ms")
 
@@ -350,7 +363,7 @@ class FaultyCluster(Cluster):
             super()._ask_witness(_, message)
 
     def swap_under_way(self, name: str) -> bool:
-        """Whether a swap of a node is being saved, or has still to be heard, taken or refused."""
+        """Return whether a node's compare-and-swap is in transit, queued at the witness or being saved."""
         return self.saves_swap_of(name) or any(
             call == self._ask_witness
             and isinstance(message := arguments[1], CompareAndSwap)
@@ -359,13 +372,13 @@ class FaultyCluster(Cluster):
         )
 
     def saves_swap_of(self, name: str) -> bool:
-        """Whether the witness has taken a swap of a node that is not durable yet."""
+        """Return whether the witness has accepted a node's compare-and-swap but not yet made it durable."""
         return self._saving is not None and self._saving.register.primary.node == name
 
     # -- a server that only readers reach
 
     def leave_readers(self, name: str, duration_us: int) -> None:
-        """Cut a server's clients off from it for so long, but for one that reads again and again."""
+        """Block a server's clients for `duration_us`, except for one that reads repeatedly."""
         self._read_only_until_us[name] = self.now_us + duration_us
         self.note(f"only readers reach {name} for {duration_us // 1000} ms")
         self._read(name)
@@ -380,15 +393,17 @@ class FaultyCluster(Cluster):
             super()._receive(_, waiter, answer, node, seq)
 
     def _answer_all_but_readers(self, node: SimulatedNode, effect: Answers) -> None:
-        answers: list[Answer] = [one for one in effect.answers if one.waiter != READER]
+        answers: list[Answer] = [answer for answer in effect.answers if answer.waiter != READER]
         if answers:
             self._answer_clients(node, Answers(effect.batch, effect.copies, answers))
 
     # -- healing
 
     def heal(self) -> None:
-        """No faults from now on: links whole, every process started, every refused disk rebuilt. What is frozen, or
-        hangs, comes to its end by itself."""
+        """Stop injecting faults, restore all links, start all processes and rebuild refused disks.
+
+        Paused processes and hanging disks recover when their time is up.
+        """
         self.faults, self._is_healed = CALM, True
         self.cuts.clear()
         self._retired.clear()
@@ -403,7 +418,7 @@ class FaultyCluster(Cluster):
 
     @property
     def hung_us(self) -> int:
-        """For how long a disk hangs or a process is frozen from now on: healing does not shorten what it has begun."""
+        """Time until the last disk hang or process pause ends. Healing does not shorten them."""
         free_us = [max(node.disk.free_us, node.paused_until_us) for node in self.nodes.values()]
         if self._saving is not None:
             free_us.append(self._saving.until_us)

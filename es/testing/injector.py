@@ -1,4 +1,4 @@
-"""Faults that strike a cluster one after another, drawn from a profile by a seed, and each by its number."""
+"""Inject a seeded, numbered sequence of faults into a simulated cluster."""
 
 from __future__ import annotations
 
@@ -13,50 +13,53 @@ from es.testing.faults import FaultProfile
 from es.testing.faulty_cluster import SOURCES, FaultyCluster
 
 SWITCHOVER, ORDERLY_END = LEAVING_KINDS = "switchover", "orderly end"
-"""Not drawn with the faults of a profile, but at its `leave_every_ms`."""
+"""Planned operations, scheduled by the profile's `leave_every_ms` instead of its fault weights."""
 
 PROMOTING = (Role.PROMISING, Role.CLAIMING, Role.OPENING)
 LOOK_EVERY_US = 700
-"""Often enough to see a role that lasts one fsync."""
+"""Polling interval, short enough to observe a role that lasts for one fsync."""
 
 SUPERVISED_US = 300_000
-"""A process that a failing disk has ended is started again after so long, as a supervisor does."""
+"""Delay before the simulated supervisor restarts a process that exited on a disk error."""
 
 IN_FLIGHT_US = 700_000
-"""No message of a node is under way any more so long after it went down."""
+"""Time after a node's crash by which all of its messages have been delivered or lost."""
 
 LIE_MS_MAX = 400
-"""How long a disk lies before its node goes down: a role of some length, in which it has acknowledged something."""
+"""Maximum time that a disk lies before its node crashes. Long enough for the node to acknowledge some writes."""
 
 FOUND_US = 1_500_000
-"""Within so long a node whose disk has forgotten is found out, or no longer counted in: nothing else strikes."""
+"""Time allowed to detect a disk that lost writes, or to drop its node from the in-sync set. No faults occur meanwhile.
+"""
 
 CALMING_US = 4_000_000
-"""Every such stretch of a schedule has rarer faults than the one before."""
+"""The mean interval between faults grows after each period of this length."""
 
 FOREVER_US = 1 << 50
-"""Until something ends it, at the latest healing."""
+"""A duration that lasts until the fault is ended explicitly, at the latest by healing."""
 
 READ_ONLY_US = 30_000
-"""For so long before a primary loses its backup no client writes: a write under way would hold back every read."""
+"""Minimum time without writes before a primary is cut off from its backup. A pending write would block all reads."""
 
 HEIR_DEAF_US = 130_000
-"""How long an heir does not learn that it leads, while the beacons of its primary reach it: two of them, and more."""
+"""How long a claiming backup is cut off from the witness's reply while it receives beacons. Covers at least two."""
 
 NEEDED_AFTER_US = 1_500_000
-"""So often it is looked at whether a cluster can do without the node that stays down."""
+"""Interval for checking whether the cluster needs a node that is being kept down."""
 
 AFTERMATH_US = 1_000_000
-"""A fault that strikes so soon after another has ended still makes a pair with it."""
+"""A fault that starts within this time after another has ended still counts as a pair with it."""
 
 
 class FaultInjector:
-    """Draws faults from a profile, ever rarer once `CALMING_US` is over. Keeps to what the design promises to
-    survive: never does the only disk that holds everything go. One is wiped while the other node alone is in sync,
-    damaged while the other is in sync too, and lies only where the primary lives to find out.
+    """Inject random faults from a profile, less often after each `CALMING_US`.
 
-    Strikes are numbered from 1. Each has a generator of its own, so that one that is left out (`without`) changes
-    neither kind nor moment of any other. `struck` gets the numbers of those that had something to strike.
+    Only faults that the design promises to survive are injected, so the last complete copy of the log is never
+    destroyed. A disk is wiped only while the other node alone is in sync, corrupted only while the other node is in
+    sync, and lies only while the primary is alive to detect it.
+
+    Faults are numbered from 1. Each has its own random generator, so skipping one (`without`) does not change the kind
+    or time of the others. The numbers of the faults that took effect are appended to `struck`.
     """
 
     def __init__(
@@ -105,7 +108,7 @@ class FaultInjector:
 
     @property
     def due(self) -> int:
-        """How many faults struck, or would have, had they not been left out."""
+        """Number of faults that were injected or skipped through `without`."""
         return len(self.struck) + self.left_out
 
     def _plan(self) -> None:
@@ -115,20 +118,20 @@ class FaultInjector:
     def _strike(self) -> None:
         if not self.stopped:
             self._plan()
-            self._strike_with(self._random.choice(self._kinds), self._random)
+            self._inject(self._random.choice(self._kinds), self._random)
 
     def _plan_leaving(self) -> None:
-        """A process that leaves is no fault, but may meet any."""
+        """Schedule the next switchover or shutdown. These are not faults, but may overlap with any fault."""
         every_ms = self.profile.leave_every_ms
-        self.cluster.after(self._leaving.randint(every_ms // 4, 2 * every_ms) * 1000, self._have_one_leave)
+        self.cluster.after(self._leaving.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_leaving)
 
-    def _have_one_leave(self) -> None:
+    def _inject_leaving(self) -> None:
         if not self.stopped:
             self._plan_leaving()
-            self._strike_with(self._leaving.choice(LEAVING_KINDS), self._leaving)
+            self._inject(self._leaving.choice(LEAVING_KINDS), self._leaving)
 
-    def _strike_with(self, kind: str, drawn: random.Random) -> None:
-        self._draw = random.Random(drawn.getrandbits(64))
+    def _inject(self, kind: str, generator: random.Random) -> None:
+        self._draw = random.Random(generator.getrandbits(64))
         self._number += 1
         if self._number in self.without:
             self.left_out += 1
@@ -144,19 +147,19 @@ class FaultInjector:
     def _count(self, kind: str, effect_us: int) -> None:
         now_us = self.cluster.now_us
         self.faults[kind] += 1
-        self._recent = [(one, until_us) for one, until_us in self._recent if until_us >= now_us]
-        self.pairs.update((one, kind) for one, _ in self._recent)
+        self._recent = [(earlier, until_us) for earlier, until_us in self._recent if until_us >= now_us]
+        self.pairs.update((earlier, kind) for earlier, _ in self._recent)
         self._recent.append((kind, now_us + effect_us + AFTERMATH_US))
 
-    def _us(self, most_ms: int) -> int:
-        return self._draw.randint(10, most_ms) * 1000
+    def _us(self, max_ms: int) -> int:
+        return self._draw.randint(10, max_ms) * 1000
 
     def _node(self) -> str:
-        """A node, the active one more often than not."""
+        """Pick a random node, with a bias toward the active one."""
         active = self.cluster.active()
         return active[0] if active and self._draw.random() < 0.6 else self._draw.choice(sorted(self.cluster.nodes))
 
-    # -- kinds of faults: each strikes and says how long it is in effect, in µs; None if there was nothing to strike
+    # -- fault kinds: each injects its fault and returns the duration in µs, or None if it does not apply now
 
     def _crash(self) -> int | None:
         name = self._node()
@@ -171,26 +174,26 @@ class FaultInjector:
         return self._us(self.profile.down_ms_max)
 
     def _crash_in_takeover(self) -> int | None:
-        """The primary is down for long; its heir crashes in the middle of its promotion, if it comes to that."""
+        """Take the primary down for long enough to fail over, and crash its successor during the promotion."""
         cluster, active = self.cluster, self.cluster.active()
         if not active:
             return None
         down_us = self._down(active[0], 3 * cluster.timing.grace_us + self._down_us())
-        (heir,) = cluster.nodes.keys() - {active[0]}
-        self._crash_promoting(heir, self._down_us(), cluster.now_us + down_us)
+        (successor,) = cluster.nodes.keys() - {active[0]}
+        self._crash_promoting(successor, self._down_us(), cluster.now_us + down_us)
         return down_us
 
-    def _crash_promoting(self, heir: str, down_us: int, until_us: int) -> None:
-        replica = self.cluster.nodes[heir].replica
+    def _crash_promoting(self, successor: str, down_us: int, until_us: int) -> None:
+        replica = self.cluster.nodes[successor].replica
         if self.stopped or replica is None or self.cluster.now_us >= until_us:
             return
         if replica.role in PROMOTING:
-            self._down(heir, down_us)
+            self._down(successor, down_us)
         else:
-            self.cluster.after(LOOK_EVERY_US, self._crash_promoting, heir, down_us, until_us)
+            self.cluster.after(LOOK_EVERY_US, self._crash_promoting, successor, down_us, until_us)
 
     def _power_cut(self) -> int | None:
-        """Both servers lose power in the same instant and come back in any order."""
+        """Crash both servers at the same instant and restart them in random order."""
         running = [name for name, node in self.cluster.nodes.items() if node.replica is not None]
         return max(self._down(name, self._down_us()) for name in running) if running else None
 
@@ -209,25 +212,25 @@ class FaultInjector:
         return duration_us
 
     def _pause_in_a_turn(self) -> int | None:
-        """A process is frozen between reading its clocks and draining what then came meanwhile."""
+        """Freeze a process between reading its clock and draining its input."""
         duration_us = self._us(self.profile.pause_ms_max)
         ready = self._draw.sample(SOURCES, self._draw.randint(1, len(SOURCES)))
         self.cluster.freeze(self._node(), duration_us, ready)
         return duration_us
 
     def _witness_pause(self) -> int | None:
-        """It keeps its memory, and answers late."""
+        """Pause the witness, which keeps its state and replies late."""
         duration_us = self._us(self.profile.pause_ms_max)
         self.cluster.pause_witness(duration_us)
         return duration_us
 
     def _cut(self) -> int | None:
-        one, two = self._draw.sample(["a", "b", WITNESS], 2)
-        return self._cut_links([(one, two), (two, one)])
+        first, second = self._draw.sample(["a", "b", WITNESS], 2)
+        return self._cut_links([(first, second), (second, first)])
 
     def _one_way_cut(self) -> int | None:
-        one, two = self._draw.sample(["a", "b", WITNESS], 2)
-        return self._cut_links([(one, two)])
+        first, second = self._draw.sample(["a", "b", WITNESS], 2)
+        return self._cut_links([(first, second)])
 
     def _isolate(self) -> int | None:
         name = self._node()
@@ -246,19 +249,19 @@ class FaultInjector:
         return down_us
 
     def _clock_jump(self) -> int | None:
-        """Of one machine, or of all."""
+        """Move the wall clock of one machine or of all machines."""
         by_us = self._draw.choice((-1, 1)) * self._draw.randint(2_000, 3_600_000) * 1000
         self.cluster.jump_clock(by_us, self._draw.choice((None, "a", "b", WITNESS)))
         return 0
 
-    # -- leaving in good order
+    # -- switchover and graceful shutdown
 
     def _switchover(self) -> int | None:
         active = self.cluster.active()
         if not active:
             return None
         self.cluster.leave(active[0])
-        return self._left_us()
+        return self._handover_us()
 
     def _orderly_end(self) -> int | None:
         name = self._node()
@@ -266,24 +269,27 @@ class FaultInjector:
             return None
         down_us = self._down_us()
         self.cluster.end(name, down_us)
-        return self._left_us() + down_us
+        return self._handover_us() + down_us
 
-    def _left_us(self) -> int:
-        """How long leaving takes at most. No disk lies meanwhile: what it forgets after that is lost with it."""
+    def _handover_us(self) -> int:
+        """Return the maximum duration of a handover, and block lying disks until then: they would lose data."""
         timing = self.cluster.timing
-        left_us = timing.lease_us + timing.grace_us
-        self._leaves_until_us = self.cluster.now_us + left_us
-        return left_us
+        duration_us = timing.lease_us + timing.grace_us
+        self._leaves_until_us = self.cluster.now_us + duration_us
+        return duration_us
 
     # -- leases
 
     def _lost_lease(self) -> int | None:
-        """The primary loses the witness, then its backup, and is reached by readers only: what it may still say hangs
-        on its lease (R7). Or else its last beacons are lost until the backup claims the lead, and reach it then."""
+        """Isolate the primary from everyone but readers, so that only its lease prevents stale reads (R7).
+
+        Either cut it off from the witness and then from the backup, or drop its beacons until the backup claims the
+        next epoch and then let them through.
+        """
         cluster, active = self.cluster, self.cluster.active()
         if len(active) != 1 or not cluster.in_sync():
             return None
-        name, heir = active[0], PEER[active[0]]
+        name, successor = active[0], PEER[active[0]]
         alone_us = cluster.timing.grace_us + self._us(self.profile.cut_ms_max)
         if self._draw.random() < 0.5:
             before_us = READ_ONLY_US + self._us(2 * cluster.timing.grace_us // 1_000)
@@ -294,22 +300,23 @@ class FaultInjector:
             return before_us + alone_us
         patience_us = 2 * cluster.timing.grace_us
         self._cut_from_witness(name, patience_us + alone_us)
-        cluster.cut([(name, heir)], FOREVER_US)
+        cluster.cut([(name, successor)], FOREVER_US)
         self._leave_readers(name, patience_us + alone_us)
         self._beacon_to_claimant(name, cluster.now_us + patience_us, alone_us)
         return patience_us + alone_us
 
     def _beacon_to_claimant(self, name: str, until_us: int, alone_us: int) -> None:
-        """Beacons pass again once the heir claims, which does not hear what the witness answers; then nothing does."""
-        cluster, heir = self.cluster, PEER[name]
-        replica = cluster.nodes[heir].replica
+        """Wait until the backup claims, then deliver beacons but no witness replies, and finally cut the nodes apart.
+        """
+        cluster, successor = self.cluster, PEER[name]
+        replica = cluster.nodes[successor].replica
         claims = replica is not None and replica.role in (Role.PROMISING, Role.CLAIMING)
         if not self.stopped and not claims and cluster.now_us < until_us:
             cluster.after(LOOK_EVERY_US, self._beacon_to_claimant, name, until_us, alone_us)
             return
-        cluster.mend([(name, heir)])
+        cluster.mend([(name, successor)])
         if claims and not self.stopped:
-            cluster.cut([(WITNESS, heir)], HEIR_DEAF_US)
+            cluster.cut([(WITNESS, successor)], HEIR_DEAF_US)
             cluster.after(HEIR_DEAF_US, self._cut_apart, name, alone_us)
 
     def _cut_from_witness(self, name: str, duration_us: int) -> None:
@@ -323,10 +330,10 @@ class FaultInjector:
         if not self.stopped:
             self.cluster.leave_readers(name, duration_us)
 
-    # -- for good
+    # -- long outages
 
     def _one_stays_down(self) -> int | None:
-        """A node is down until healing: the other serves alone. Only what must not lead alone is brought back."""
+        """Keep a node down until healing, unless the other node is not allowed to lead alone."""
         cluster = self.cluster
         if not self._is_calm():
             return None
@@ -336,7 +343,7 @@ class FaultInjector:
         return FOREVER_US
 
     def _bring_back_if_needed(self, name: str) -> None:
-        """A swap on its way, or another disk that rots, may have left it alone with what must not be lost."""
+        """Restart a retired node if its peer has left the in-sync set, after a delayed swap or disk corruption."""
         cluster = self.cluster
         if cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
             cluster.bring_back(name)
@@ -346,7 +353,7 @@ class FaultInjector:
     # -- disks
 
     def _write_error(self) -> int | None:
-        """A write fails, once or for a while (a full disk): the process ends, and is started again and again."""
+        """Fail one write, or all writes for a while (a full disk). The process exits and is restarted repeatedly."""
         name = self._node()
         if self.cluster.nodes[name].replica is None:
             return None
@@ -363,20 +370,23 @@ class FaultInjector:
         self.cluster.restart(name)
 
     def _damage(self) -> int | None:
-        """A bit flips on the disk of a node that is down: it refuses to start, until its operator has it rebuilt."""
+        """Crash a node and flip a bit on its disk. It refuses to start until it is rebuilt."""
         name = self._node()
         if self.cluster.nodes[name].replica is None or not self._is_safe_without(name):
             return None
         down_us = IN_FLIGHT_US + self._down_us()
         rebuilt_us = down_us + self._down_us()
         self.cluster.crash(name)
-        self.cluster.after(down_us, self._rot_and_start, name)
+        self.cluster.after(down_us, self._corrupt_and_start, name)
         self.cluster.after(rebuilt_us, self.cluster.rebuild, name)
         return rebuilt_us
 
-    def _rot_and_start(self, name: str) -> None:
-        """Not while the witness saves a swap of its own, which may leave it the only one that is counted in. What still
-        waits there, at a witness that stands still, has waited too long (R16)."""
+    def _corrupt_and_start(self, name: str) -> None:
+        """Corrupt a stopped node's disk if that is safe, and try to start it.
+
+        It is unsafe while the witness is saving the node's swap, which may make it the only in-sync member. A swap
+        still queued at a paused witness is harmless, because it is too old to be accepted (R16).
+        """
         cluster = self.cluster
         is_down = cluster.nodes[name].replica is None
         if is_down and self._is_safe_without(name) and not cluster.saves_swap_of(name):
@@ -384,17 +394,19 @@ class FaultInjector:
         cluster.restart(name)
 
     def _is_safe_without(self, name: str) -> bool:
-        """Whether the other node is counted in, with a disk that is sound: it holds everything."""
+        """Return whether the other node is in sync and has an intact disk, and so holds the complete log."""
         other = self.cluster.nodes[PEER[name]]
         sound = not (other.disk.refused or other.disk.rotten or other.disk.forgot)
         return sound and other.member in self.cluster.register.in_sync
 
     def _lying_disk(self) -> int | None:
-        """A backup's disk calls durable what it only cached, then its power fails. It must not lead before it is
-        found out, and is: as long as its primary lives and is heard."""
+        """Make a backup's disk report cached writes as durable, then cut its power.
+
+        The backup must not lead before the loss is detected, which holds while the primary is alive and reachable.
+        """
         cluster = self.cluster
         active = cluster.active()
-        if len(active) != 1 or not self._is_calm() or not self._is_led(PEER[active[0]]):
+        if len(active) != 1 or not self._is_calm() or not self._is_following(PEER[active[0]]):
             return None
         if cluster.now_us < self._leaves_until_us:
             return None
@@ -403,10 +415,10 @@ class FaultInjector:
         self._quiet_until_us = cluster.now_us + lie_us + down_us + FOUND_US
         cluster.faults = cluster.faults.calmed(["fsync_stall"])
         cluster.lie(name, lie_us + 1)
-        cluster.after(lie_us, self._forget, name, self._draw.random(), down_us)
+        cluster.after(lie_us, self._lose_cached_writes, name, self._draw.random(), down_us)
         return lie_us + down_us
 
-    def _forget(self, name: str, share: float, down_us: int) -> None:
+    def _lose_cached_writes(self, name: str, share: float, down_us: int) -> None:
         if self.stopped:
             return
         cluster = self.cluster
@@ -423,8 +435,8 @@ class FaultInjector:
         if not self.stopped:
             self.cluster.faults = self.profile
 
-    def _is_led(self, name: str) -> bool:
-        """Whether a node hears its primary and is on no way to lead itself."""
+    def _is_following(self, name: str) -> bool:
+        """Return whether a node has recently heard from its primary and is not trying to take over."""
         cluster = self.cluster
         replica = cluster.nodes[name].replica
         if replica is None or replica.following is None or replica.role is not Role.FOLLOWING:
@@ -433,7 +445,7 @@ class FaultInjector:
         return silent_us < cluster.timing.grace_us // 2 and not cluster.swap_under_way(name)
 
     def _is_calm(self) -> bool:
-        """Nothing is cut, frozen, down, about to fail or behind."""
+        """Return whether all nodes are running and in sync, with no cut links and no disk faults."""
         cluster = self.cluster
         now_us = cluster.now_us
         settled = all(

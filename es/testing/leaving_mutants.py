@@ -1,4 +1,4 @@
-"""The protocol with one rule about leaving in good order broken (es.testing.mutants says how)."""
+"""Mutants that break the shutdown and handover rules. See `es.testing.mutants` for how mutants are applied."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from es.testing.mutants import Mutant
 _step = Witness.step
 
 
-def _tell_and_read_on(self: Replica, heir: str, now: Instant) -> None:  # noqa: ARG001 - it takes a method's place
+def _hand_over_still_reading(self: Replica, heir: str, now: Instant) -> None:  # noqa: ARG001 - patched signature
     self._tell_leaving(heir)
     assert self.leading is not None
     self.leading.stay()
 
 
-def _believe_any_epoch(self: Replica, leaving: Leaving, sender: str, now: Instant) -> None:  # noqa: ARG001 - likewise
+def _accept_any_leaving(self: Replica, leaving: Leaving, sender: str, now: Instant) -> None:  # noqa: ARG001 - signature
     if self.following is not None:
         self.following.is_left = True
         self._seek(now)
@@ -30,25 +30,25 @@ def _silence_in_any_epoch(self: Witness, message: Message, now_us: int) -> list[
     return _step(self, message, now_us)
 
 
-def _heir_by_memory(self: Leading, now: Instant) -> None:  # noqa: ARG001 - it takes a method's place
+def _successor_from_old_acks(self: Leading, now: Instant) -> None:  # noqa: ARG001 - patched signature
     head_seq = self.node.chain.head.seq
     if self.leaves and self._is_quiet:
-        holders = [one.node for one, seq in self._once_durable.items() if seq >= head_seq]
+        holders = [member.node for member, seq in self._once_durable.items() if seq >= head_seq]
         self.heir = holders[0] if holders else None
 
 
 LEAVING_MUTANTS: dict[str, Mutant] = {
     "reads after handing over": Mutant(
-        "R11", "a primary that has handed over the lead still answers reads",
-        ((Replica, "_step_down", _tell_and_read_on),),
+        "R11", "a primary still serves reads after a handover",
+        ((Replica, "_step_down", _hand_over_still_reading),),
     ),
     "leaving of an older epoch": Mutant(
-        "R11", "what a primary said when it left an earlier epoch counts in this one",
-        ((Replica, "_on_leaving", _believe_any_epoch), (Witness, "step", _silence_in_any_epoch)),
+        "R11", "a Leaving message from an earlier epoch is accepted in the current one",
+        ((Replica, "_on_leaving", _accept_any_leaving), (Witness, "step", _silence_in_any_epoch)),
     ),
     "heir not asked again": Mutant(
-        "R11", "a node becomes the heir for what it acknowledged before its disk forgot it",
-        ((Leading, "_seek_heir", _heir_by_memory),),
+        "R11", "the successor is chosen by acknowledgements of writes that its disk has since lost",
+        ((Leading, "_seek_heir", _successor_from_old_acks),),
     ),
 }  # fmt: skip
-"""By name: what a schedule is run with to see it found."""
+"""The shutdown and handover mutants, by name."""

@@ -1,4 +1,4 @@
-"""The smallest application worth replicating: credits with ids, and the sum of them. For tests of the kernel."""
+"""A minimal application for testing the kernel: idempotent credits and their running total."""
 
 from __future__ import annotations
 
@@ -12,25 +12,25 @@ CREDIT_MAX = 1_000_000
 
 
 class Credit(NamedTuple):
-    """Add `amount` once, however often it is asked under this id."""
+    """Command to add `amount` to the total. Repeating the same `request_id` has no further effect."""
 
     request_id: str
     amount: int
 
 
 class Total(NamedTuple):
-    """Read the sum."""
+    """Command to read the total."""
 
 
 class Credited(NamedTuple):
-    """Answer to Credit: the sum right after it, the same for every repetition."""
+    """Reply to `Credit` with the total right after it was applied. Retries get the same reply."""
 
     request_id: str
     total: int
 
 
 class Ledger:
-    """A Machine (es.machine)."""
+    """A `Machine` that sums credits and remembers their request ids."""
 
     name = "ledger"
     layout = 1
@@ -68,7 +68,7 @@ class Ledger:
         return ()
 
     def extend(self, by_us: int) -> None:
-        """A ledger has no deadlines."""
+        """Do nothing: a ledger has no deadlines."""
 
     def to_plain(self) -> Plain:
         return (self.total, tuple(sorted(self.credited.items())))

@@ -1,7 +1,8 @@
-"""Clients of the ledger: each sends one command at a time, repeats it until it is answered, and remembers.
+"""Simulated ledger clients that send one command at a time and retry until they get a reply.
 
-Every sum they read is held against the log's (I6): it is that of a committed moment, none before what had ended when it
-was asked for, and none before what another read has shown."""
+Every total they read is checked against the log (I6). It must match a committed state, include all writes acknowledged
+before the read began, and be no lower than any total read before it began.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +18,14 @@ from es.testing.repeating_clients import Client, RepeatingClients
 
 
 class Asked(NamedTuple):
-    """What had ended when a sum was asked for: the highest event that was acknowledged, and the highest sum read."""
+    """The highest acknowledged sequence number and the highest total read at the time a read began."""
 
     acknowledged_seq: int
     total: int
 
 
 class Read(NamedTuple):
-    """A sum that was read, and the last event that was committed when it came."""
+    """A completed read: its starting bounds, the total returned, and the commit point when the reply arrived."""
 
     asked: Asked
     total: int
@@ -32,14 +33,14 @@ class Read(NamedTuple):
 
 
 class LedgerLoad(RepeatingClients):
-    """A few clients or more, that mostly write or mostly read: the seed says."""
+    """The ledger workload. The seed determines the number of clients and whether they mostly read or mostly write."""
 
     application = "ledger"
 
     def __init__(self, seed: int) -> None:
-        drawn = random.Random(f"load {seed}")
-        self.reads = drawn.choice((0.25, 0.25, 0.9))
-        super().__init__(drawn, drawn.choice((4, 10)))
+        generator = random.Random(f"load {seed}")
+        self.reads = generator.choice((0.25, 0.25, 0.9))
+        super().__init__(generator, generator.choice((4, 10)))
         self.credited: dict[str, Credited] = {}
         self.floors: dict[str, int] = {}
         self.totals_asked: dict[tuple[int, int], Asked] = {}
@@ -47,7 +48,7 @@ class LedgerLoad(RepeatingClients):
         self.reads_made: list[Read] = []
 
     def next_command(self, client: Client) -> Credit | Total:
-        """See RepeatingClients."""
+        """Return a random credit or read, and record the bounds that its reply must satisfy."""
         if self.random.random() >= self.reads:
             request_id = f"{client.name}/{client.number}"
             self.floors[request_id] = self.cluster.checker.acknowledged_seq
@@ -57,7 +58,7 @@ class LedgerLoad(RepeatingClients):
         return Total()
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Take an answer to any attempt, however old: what it says must be true."""
+        """Check a reply, even if it answers an old attempt."""
         name, number, _ = waiter
         if isinstance(answer, Refusal):
             return
@@ -66,7 +67,7 @@ class LedgerLoad(RepeatingClients):
             if known != answer:
                 raise Violation("I5", f"{answer.request_id} was answered {known}, then {answer}")
             if seq is None or seq <= self.floors[answer.request_id]:
-                raise Violation("I5", f"{answer.request_id} stands at {seq}, before what had ended when it was asked")
+                raise Violation("I5", f"{answer.request_id} got seq {seq}, not after the writes that preceded it")
         else:
             self._check_read(self.totals_asked[name, number], answer, node)
         self.answered(name, number, node)
@@ -78,7 +79,7 @@ class LedgerLoad(RepeatingClients):
         self.reads_made.append(Read(asked, total, self.cluster.checker.committed_seq))
 
     def check(self, cluster: Cluster) -> None:
-        """I5: every credit that was answered stands in the log once, with that sum. I6: every read."""
+        """Check that each acknowledged credit is logged once with the reported total (I5), and check all reads (I6)."""
         total = 0
         found: dict[str, int] = {}
         seqs, totals = [0], [0]
@@ -100,5 +101,5 @@ class LedgerLoad(RepeatingClients):
             last = bisect_right(seqs, read.committed_seq) - 1
             if read.total not in totals[first : last + 1]:
                 raise Violation(
-                    "I6", f"{read.total} was read between seq {seqs[first]} and {seqs[last]}: not their sum"
+                    "I6", f"a read returned {read.total}, which is no total between seq {seqs[first]} and {seqs[last]}"
                 )

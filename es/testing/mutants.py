@@ -1,5 +1,7 @@
-"""The protocol with one rule broken, to measure the checker: every mutant must be found by the schedules that the
-whole protocol passes. The product has no switches; a mutant replaces methods while it is applied.
+"""Mutants of the replication protocol, each with one rule broken, for testing the simulator.
+
+The schedules that the correct protocol passes must detect every mutant. Production code has no test switches; a mutant
+patches methods while it is applied:
 
     with applied(MUTANTS["read without a lease"]):
         schedule.run(…)
@@ -30,7 +32,7 @@ from es.replication.witness import Witness, WitnessEffect
 
 
 class Mutant(NamedTuple):
-    """`rule` is what it breaks; `changes` are (class or module, attribute, what takes its place)."""
+    """A deliberate bug: the `rule` it breaks, a description, and `changes` as (owner, attribute, replacement)."""
 
     rule: str
     sentence: str
@@ -39,7 +41,7 @@ class Mutant(NamedTuple):
 
 @contextmanager
 def applied(mutant: Mutant | None) -> Iterator[None]:
-    """Break the rule for as long as the block lasts; None breaks nothing. One process, one mutant at a time."""
+    """Apply a mutant for the duration of the block; None applies nothing. Use only one at a time per process."""
     changes = mutant.changes if mutant is not None else ()
     before = [(owner, name, owner.__dict__[name]) for owner, name, _ in changes]
     try:
@@ -51,7 +53,7 @@ def applied(mutant: Mutant | None) -> Iterator[None]:
             setattr(owner, name, original)
 
 
-# -- who leads
+# -- leader election
 
 _learn = Replica._learn
 _seek = Replica._seek
@@ -60,7 +62,7 @@ _node_init = DataNode.__init__
 
 
 def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
-    """What the witness would have answered, had it been asked."""
+    """Return the register that the witness would have granted."""
     assert node.register is not None
     return node.register._replace(epoch=node.epoch + 1, primary=node.me, in_sync=members(*in_sync), author=node.life)
 
@@ -110,18 +112,18 @@ def _swap_without_compare(self: Witness, swap: CompareAndSwap, register: Registe
     return _compare_and_swap(self, any_epoch, register._replace(primary=swap.member, in_sync=swap.in_sync), now_us)
 
 
-def _swap_whenever_it_comes(
+def _swap_at_any_age(
     self: Witness, swap: CompareAndSwap, register: Register, now_us: int
 ) -> list[WitnessEffect]:
     return _compare_and_swap(self, swap._replace(said_us=now_us), register, now_us)
 
 
-def _believe_hint(self: Replica, epoch: int, now: Instant) -> None:
+def _trust_hint(self: Replica, epoch: int, now: Instant) -> None:
     if self.node.register is not None:
         self._learn(self.node.register._replace(epoch=epoch), now)
 
 
-def _believe_anybody(self: Replica, sender: str, now: Instant) -> bool:  # noqa: ARG001 - it takes a method's place
+def _trust_any_sender(self: Replica, sender: str, now: Instant) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
@@ -133,7 +135,7 @@ def _claim_before_promise(self: Replica, granted: Granted, now: Instant) -> None
         self._claim("the witness granted again what was promised before", now)
 
 
-def _nameless_life(self: DataNode, *arguments: Any) -> None:
+def _init_without_run_id(self: DataNode, *arguments: Any) -> None:
     _node_init(self, *arguments)
     self.life = self.me.node
 
@@ -143,7 +145,7 @@ def _promise_in_memory(self: DataNode, epoch: int, now_us: int) -> int:
     return self.persist(now_us)
 
 
-# -- commitment, answers, membership
+# -- commits, replies and membership
 
 _advance = Leading._advance
 _submit = Leading.submit
@@ -161,13 +163,13 @@ def _answer_when_durable(self: Leading, now: Instant) -> None:
     _advance(self, now)
 
 
-def _commit_point_elsewhere(
+def _commit_point_of_peers(
     me: Member, durable_seq: int, required: Collection[Member], acked: Mapping[Member, int]
 ) -> int:
     return min((acked.get(member, 0) for member in required if member != me), default=durable_seq)
 
 
-def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - it takes a function's place
+def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
     return 2
 
 
@@ -179,7 +181,7 @@ def _answer_reads_at_once(self: Leading, waiter: Any, application: str, command:
     return refused
 
 
-def _read_without_lease(self: Leading, now_us: int) -> bool:  # noqa: ARG001 - it takes a method's place
+def _read_without_lease(self: Leading, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return self.opened
 
 
@@ -208,17 +210,17 @@ def _required(self: Leading) -> set[Member]:
     return self.required
 
 
-def _hear_replaced(self: Leading, member: Member) -> Peer:
+def _keep_replaced_peer(self: Leading, member: Member) -> Peer:
     return self.peers.setdefault(member, Peer())
 
 
-def _pend_at_once(self: Leading, member: Member, now_us: int) -> None:  # noqa: ARG001 - it takes a method's place
+def _pend_at_once(self: Leading, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
     assert self.node.register is not None
     if self.pending is None and self.opened and member not in self.node.register.in_sync:
         self.pending = member
 
 
-def _always_caught_up(self: Leading, member: Member) -> bool:  # noqa: ARG001 - it takes a method's place
+def _always_caught_up(self: Leading, member: Member) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
@@ -259,34 +261,34 @@ def _commit_and_answer_stale(self: DataNode, seq: int) -> None:
 
 MUTANTS: dict[str, Mutant] = {
     "self-promotion": Mutant(
-        "R5", "a backup that hears nothing leads without asking the witness", ((Replica, "_seek", _seek_alone),)
+        "R5", "a backup promotes itself without asking the witness", ((Replica, "_seek", _seek_alone),)
     ),
     "going alone without the witness": Mutant(
-        "R3", "a primary drops a silent backup without asking", ((Leading, "_change_in_sync", _go_alone),)
+        "R3", "a primary drops a backup without asking the witness", ((Leading, "_change_in_sync", _go_alone),)
     ),
     "reply before replication": Mutant(
-        "R1", "answers leave once the primary alone is durable", ((Leading, "_advance", _answer_when_durable),)
+        "R1", "replies are sent once only the primary has flushed", ((Leading, "_advance", _answer_when_durable),)
     ),
     "commit before the own fsync": Mutant(
-        "R1", "the backup's acknowledgement alone commits", ((leading_module, "commit_point", _commit_point_elsewhere),)
+        "R1", "the backup's acknowledgement alone commits", ((leading_module, "commit_point", _commit_point_of_peers),)
     ),
     "joining early": Mutant(
-        "R4", "a backup is counted in before it has caught up",
+        "R4", "a backup joins the in-sync set before it has caught up",
         ((Leading, "_consider_pending", _pend_at_once), (Leading, "_caught_up", _always_caught_up)),
     ),
     "pending not required": Mutant(
-        "R4", "commits do not wait for a backup that is being counted in",
+        "R4", "commits do not wait for a pending backup",
         (
             (Leading, "required", property(_required_without_pending)),
             (Leading, "_change_in_sync", _change_in_sync_growing),
         ),
     ),
     "pending given up without asking": Mutant(
-        "R4", "a primary stops waiting for a backup that it may have counted in already",
+        "R4", "a primary stops waiting for a pending backup that may already be in sync",
         ((Leading, "_change_in_sync", _drop_late_pending),),
     ),
     "compare-and-swap without compare": Mutant(
-        "R5", "the witness takes every swap", ((Witness, "_compare_and_swap", _swap_without_compare),)
+        "R5", "the witness accepts every swap", ((Witness, "_compare_and_swap", _swap_without_compare),)
     ),
     "promotion from outside in_sync": Mutant(
         "R5", "a backup that is not in sync may take over",
@@ -301,50 +303,51 @@ MUTANTS: dict[str, Mutant] = {
         ((Replica, "_on_granted", _claim_before_promise),),
     ),
     "promise not stored": Mutant(
-        "R5", "a backup that restarts has forgotten what it promised", ((DataNode, "promise", _promise_in_memory),)
+        "R5", "a backup forgets its promised epoch when it restarts", ((DataNode, "promise", _promise_in_memory),)
     ),
     "resumed epoch": Mutant(
-        "R6", "a restarted primary goes on in its old epoch", ((Replica, "_seek", _seek_resuming),)
+        "R6", "a restarted primary continues its old epoch", ((Replica, "_seek", _seek_resuming),)
     ),
     "swap of an earlier life": Mutant(
-        "R6", "a restarted node takes its earlier life's swap for its own", ((DataNode, "__init__", _nameless_life),)
+        "R6", "a restarted node mistakes a swap from its previous run for its own",
+        ((DataNode, "__init__", _init_without_run_id),)
     ),
     "stale pending reply": Mutant(
-        "R6b", "those who wait at a primary are answered after another one has led",
+        "R6b", "requests waiting at a primary are answered after another node has led",
         ((Replica, "_learn", _learn_and_remember), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
-        "R1", "an answer speaks of a copy that nobody has acknowledged", ((leading_module, "copies", _copies_on_both),)
+        "R1", "a reply reports a copy that was never acknowledged", ((leading_module, "copies", _copies_on_both),)
     ),
     "early duplicate answer": Mutant(
-        "R1", "a repetition is answered before what it repeats has committed",
+        "R1", "a retry is answered before the original request has committed",
         ((Leading, "submit", _answer_reads_at_once),),
     ),
     "read without a lease": Mutant(
-        "R7", "a primary that was cut off still answers reads", ((Leading, "may_read", _read_without_lease),)
+        "R7", "an isolated primary still serves reads", ((Leading, "may_read", _read_without_lease),)
     ),
     "late acknowledgement of a replaced disk": Mutant(
-        "R1", "what a disk acknowledged that has been replaced since counts as a copy",
-        ((Leading, "_hear", _hear_replaced), (Leading, "_heard_beside_required", _required)),
+        "R1", "an acknowledgement from a replaced disk counts as a copy",
+        ((Leading, "_hear", _keep_replaced_peer), (Leading, "_heard_beside_required", _required)),
     ),
     "hint believed": Mutant(
-        "R15", "a node that is told of a newer epoch follows it without asking the witness",
-        ((Replica, "_hint", _believe_hint),),
+        "R15", "a node adopts a newer epoch announced by a peer without asking the witness",
+        ((Replica, "_hint", _trust_hint),),
     ),
     "unconfirmed beacon believed": Mutant(
-        "R15", "whoever says that he leads a newer epoch is followed though the witness answers otherwise",
-        ((Replica, "_believes", _believe_anybody),),
+        "R15", "a node follows any peer that claims a newer epoch, even if the witness disagrees",
+        ((Replica, "_believes", _trust_any_sender),),
     ),
     "swap that waited": Mutant(
-        "R16", "the witness takes a swap of a node that may long be gone",
-        ((Witness, "_compare_and_swap", _swap_whenever_it_comes),),
+        "R16", "the witness accepts an old swap from a node that may no longer exist",
+        ((Witness, "_compare_and_swap", _swap_at_any_age),),
     ),
     "counted in without a note": Mutant(
-        "R10", "a primary asks the witness to count a member in before its own disk knows that it may",
+        "R10", "a primary asks the witness to add a member before the proposal is durable",
         ((DataNode, "propose", lambda _node, _in_sync, _now_us: 0),),
     ),
     "register not stored": Mutant(
-        "R10", "what commits does not wait until the register that lets it is on the own disk",
+        "R10", "a primary commits before the register that allows it is on its own disk",
         ((DataNode, "register_is_durable", True),),
     ),
     "no start barrier": Mutant(
@@ -352,4 +355,4 @@ MUTANTS: dict[str, Mutant] = {
         ((Leading, "__init__", _open_at_once), (Leading, "submit", _read_before_opening)),
     ),
 }  # fmt: skip
-"""By name: what a schedule is run with to see it found."""
+"""The core protocol mutants, by name."""

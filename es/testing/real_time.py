@@ -1,7 +1,7 @@
-"""Real time against the log: what ended before something else began must stand before it there.
+"""Check linearizability through sequence numbers.
 
-This is what one copy without faults would do (linearizability), seen through sequence numbers: an answer
-given by a server that no longer led, or from a state that did not commit, stands below what was there already.
+If one request finished before another began, it must come earlier in the log. A reply from a deposed primary or from
+uncommitted state shows up as a sequence number that is too low.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 
 class Span(NamedTuple):
-    """A request from its first sending to its answer, by one clock in µs, and the seq its answer named."""
+    """A request's first send time and reply time, in µs on one clock, and the sequence number in its reply."""
 
     began_us: int
     ended_us: int
@@ -19,7 +19,7 @@ class Span(NamedTuple):
 
 
 def stale(spans: Iterable[Span]) -> list[Span]:
-    """Those that do not stand above everything that had ended before they began (I6), by when they began."""
+    """Return the spans whose `seq` is not above that of every span that ended before they began (I6), by start time."""
     by_beginning = sorted(spans)
     by_end = sorted(by_beginning, key=lambda span: span.ended_us)
     highest_seq, ended, found = 0, 0, []

@@ -1,4 +1,4 @@
-"""R10 in the simulator: whichever disks the register is made anew from, nothing that was committed is lost."""
+"""Check that rebuilding a lost register from the servers' disks cannot lose committed events (R10)."""
 
 from __future__ import annotations
 
@@ -14,34 +14,34 @@ from es.testing.disk import SimulatedDisk, StoredLog
 
 
 class Rebuilding:
-    """What a register would be made from, kept until a disk knows of another one."""
+    """Check R10 at every commit. The possible rebuilt registers are cached until a disk's stored records change."""
 
     def __init__(self) -> None:
         self._stored: list[tuple[str, bytes | None, bytes | None]] = []
-        self._led: list[tuple[Member, Register]] = []
+        self._leaders: list[tuple[Member, Register]] = []
 
     def on_commit(self, disks: Sequence[SimulatedDisk], batch: Batch) -> None:
-        """A batch has just committed: every server that a register made now could let lead must hold it."""
-        sound = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
-        stored = [(log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in sound.values()]
+        """Check that every server that could lead under a rebuilt register has the batch that just committed."""
+        intact = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
+        stored = [(log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact.values()]
         if stored != self._stored:
-            self._stored, self._led = stored, _led_by(dict(map(known_by, sound.values())))
-        for member, register in self._led:
-            if not sound[member].holds(batch):
-                after = f"a register made from that of epoch {register.epoch}"
+            self._stored, self._leaders = stored, _possible_leaders(dict(map(known_by, intact.values())))
+        for member, register in self._leaders:
+            if not intact[member].holds(batch):
+                after = f"rebuilding the register from epoch {register.epoch}"
                 raise Violation("R10", f"after {after}, {member.node} may lead without committed seq {batch.last_seq}")
 
 
-def _led_by(known: dict[Member, Known]) -> list[tuple[Member, Register]]:
-    """The servers that may lead by a register made from some of these disks, and the disk that it is made from."""
-    led: list[tuple[Member, Register]] = []
+def _possible_leaders(known: dict[Member, Known]) -> list[tuple[Member, Register]]:
+    """Return (member, source register) for each server that could lead after a rebuild from any subset of disks."""
+    leaders: list[tuple[Member, Register]] = []
     for size in range(1, len(known) + 1):
-        for here in combinations(known, size):
-            disks = [known[member] for member in here]
+        for subset in combinations(known, size):
+            disks = [known[member] for member in subset]
             newest = newest_known(disks)
-            if newest is not None and may_have_changed(disks) <= set(here):
-                led += ((member, newest) for member in newest.in_sync)
-    return led
+            if newest is not None and may_have_changed(disks) <= set(subset):
+                leaders += ((member, newest) for member in newest.in_sync)
+    return leaders
 
 
 def _owner(log: StoredLog) -> Member:

@@ -1,4 +1,4 @@
-"""Clients that each ask for one thing at a time, and ask again, at the other server, until they are answered."""
+"""Simulated clients that send one command at a time and retry on the next server until they get a reply."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ THINK_US = (0, 40_000)
 
 @dataclass(slots=True)
 class Client:
-    """`command` is None while it waits for nothing."""
+    """State of one simulated client. `command` is None while no reply is outstanding."""
 
     name: int
     target: str
@@ -24,7 +24,7 @@ class Client:
 
 
 class RepeatingClients:
-    """What such loads (es.testing.cluster.Load) share. A load says what a client asks for next."""
+    """Base class for workloads (`es.testing.cluster.Load`) with retrying clients. Subclasses supply the commands."""
 
     application: str
 
@@ -36,25 +36,25 @@ class RepeatingClients:
         self.cluster: Cluster
 
     def next_command(self, client: Client) -> Any:
-        """What the client asks for as its thing with that number."""
+        """Return the command that the client sends next."""
         raise NotImplementedError
 
     def start(self, cluster: Cluster) -> None:
-        """Every client begins at a moment of its own."""
+        """Start each client after a random delay."""
         self.cluster = cluster
         for client in self.clients:
             cluster.after(self.random.randint(0, 100_000), self._next, client)
 
     def stop(self) -> None:
-        """No new commands; those that wait go on until they are answered."""
+        """Stop issuing new commands. Outstanding ones are retried until they are answered."""
         self.stopped = True
 
     def idle(self) -> bool:
-        """True when no client waits."""
+        """Return whether no client is waiting for a reply."""
         return all(client.command is None for client in self.clients)
 
     def answered(self, name: int, number: int, node: str) -> None:
-        """A client has its answer from that server, and goes on after a while. An older attempt's changes nothing."""
+        """Record a reply from `node` and schedule the client's next command. Ignore replies to earlier commands."""
         client = self.clients[name]
         if client.number == number and client.command is not None:
             client.command, client.target = None, node

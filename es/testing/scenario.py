@@ -1,29 +1,29 @@
-"""Schedules written by hand: a script of commands, and the trace of what the cluster did.
+"""Run hand-written scenario scripts against a simulated cluster and record a trace.
 
-    > application rooms     first of all, if it is not the ledger
-    > credit x 5 at a       a client of the ledger asks for a credit; `total at a` reads
-    > run 500               500 ms pass; a blank trace means that nothing worth saying happened
-    > crash a               `keep N` at the end: so many writes under way had reached the disk, otherwise none
-    > restart a             also `w`, the witness
-    > leave a               a planned switchover; `end a`: the process leaves and ends
-    > wipe a                an empty disk, while the process is down
-    > pause a 800           SIGSTOP for 800 ms; also `w`
-    > freeze a 800 requests  SIGSTOP within a turn: after its loop read the clock, before it drained these sources
+    > application rooms     select the application (default: ledger); must come first
+    > credit x 5 at a       send a ledger credit to node a; `total at a` reads the total
+    > run 500               advance 500 ms; no trace lines means that nothing notable happened
+    > crash a               lose all in-flight writes; append `keep N` to keep the first N
+    > restart a             also accepts `w`, the witness
+    > leave a               planned switchover; `end a` shuts the process down gracefully
+    > wipe a                replace the disk with an empty one; the process must be down
+    > pause a 800           SIGSTOP for 800 ms; also accepts `w`
+    > freeze a 800 requests  SIGSTOP after the loop has read the clock, before it drains these sources
     > stall a 800           the next write takes 800 ms
-    > fail a                the next write fails; `fail a 800`: so does every other one for 800 ms
-    > lie a 800             the disk calls durable what it only caches; a crash in this time forgets it
-    > damage a              a bit flips on the disk; `rebuild a` begins anew from the peer, once the node refuses it
-    > cut a b               both ways; `cut a -> b` one way; `mend` ends every cut
-    > hold Frame a -> b     keep messages of one kind back; `release Frame` lets them go, `drop Frame` loses them,
-                            `pass Frame` keeps them and lets go by what comes from now on
-    > forge Outdated b -> a 99  what b never said: that epoch 99 has begun; likewise `forge Beacon`: that b leads it
-    > jump 3600000          the wall clock jumps by an hour
-    > log a Credited        the events of that type on a node's disk
-    > why a                 what a node that does not serve says about it
-    > await a 900           as `run`, until a serves; liveness is violated if it does not within 900 ms
+    > fail a                the next write fails; `fail a 800` fails all writes for 800 ms
+    > lie a 800             the disk reports cached writes as durable for 800 ms; a crash loses them
+    > damage a              flip a bit on the disk; once the node refuses it, `rebuild a` resyncs from the peer
+    > cut a b               cut both directions; `cut a -> b` cuts one; `mend` restores all links
+    > hold Frame a -> b     hold back messages of one type; `release Frame` delivers them, `drop Frame` discards
+                            them, and `pass Frame` keeps them held but lets new ones through
+    > forge Outdated b -> a 99  forge a message from b that epoch 99 has begun; `forge Beacon`: that b leads it
+    > jump 3600000          move the wall clock forward by an hour
+    > log a Credited        show the events of that type on a node's disk
+    > why a                 show why a node is not serving
+    > await a 900           run until a serves; a liveness violation if that takes more than 900 ms
 
-Links are whole and quick unless a script says otherwise, and every invariant of the checker is in force. After its last
-line, of which nothing is written down, the cluster is healed and comes to rest.
+Links are reliable and fast unless the script says otherwise, and all of the checker's invariants apply. After the last
+line, the cluster is healed and left to settle; that phase is not traced.
 """
 
 from __future__ import annotations
@@ -45,32 +45,32 @@ from es.testing.ledger import Credit, Credited, Ledger, Total
 SEED = 1
 FOREVER_US = 1 << 50
 REST_US = 3_000_000
-"""Within so long after healing both logs are equal and nothing is under way, unless a disk hangs even then."""
+"""Time allowed after healing, and after any disk hang, for the logs to become equal and the cluster idle."""
 
 PROMPT = "> "
 
 
 class Vocabulary(Protocol):
-    """What clients of one application say in scripts, and how its answers read."""
+    """Translate between an application's commands and replies and the text of a scenario script."""
 
     application: str
-    """The name of its machine."""
+    """The name of the application's `Machine`."""
 
     def machine(self) -> Machine:
-        """A new one."""
+        """Return a new instance of the application's `Machine`."""
         ...
 
     def command(self, words: Sequence[str]) -> Any | None:
-        """The command that these words state; None if they state none."""
+        """Parse script words into a command, or return None if they are not one."""
         ...
 
     def told(self, answer: Any) -> str:
-        """An answer as the trace tells it."""
+        """Format a reply for the trace."""
         ...
 
 
 class LedgerVocabulary:
-    """`credit x 5` and `total`."""
+    """Script commands for the ledger: `credit x 5` and `total`."""
 
     application = Ledger.name
 
@@ -93,7 +93,7 @@ LEDGER = LedgerVocabulary()
 
 
 class Kept(NamedTuple):
-    """A message on its way."""
+    """A message held back by the script."""
 
     receiver: str
     deliver: Callable[..., None]
@@ -101,7 +101,7 @@ class Kept(NamedTuple):
 
 
 class ScriptedClient:
-    """The load of a script: it asks once for everything it is told to, and notes every answer."""
+    """The workload of a script. It sends each command once, without retries, and traces every reply."""
 
     def __init__(self, vocabulary: Vocabulary) -> None:
         self.vocabulary = vocabulary
@@ -113,13 +113,13 @@ class ScriptedClient:
         cluster.on_answers = self._send_answers
 
     def stop(self) -> None:
-        """It begins nothing of its own."""
+        """Do nothing: only the script issues commands."""
 
     def idle(self) -> bool:
         return True
 
     def ask(self, words: Sequence[str], node: str) -> bool:
-        """Send what these words state; False if they state nothing."""
+        """Send the command given by `words` to `node`. Return False if the words are not a command."""
         command = self.vocabulary.command(words)
         if command is None:
             return False
@@ -128,30 +128,30 @@ class ScriptedClient:
         return True
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """A refusal; answers come as `_hear`, with the number of copies that only the servers' front knows."""
-        self._note(waiter, node, self._told(answer))
+        """Trace a refusal. Replies go through `_on_reply` instead, which also gets the number of copies."""
+        self._note(waiter, node, self._format_reply(answer))
 
     def _send_answers(self, node: SimulatedNode, answers: Answers) -> None:
         for waiter, answer, _ in answers.answers:
-            self.cluster.send(node.name, "client", self._hear, waiter, answer, node.name, answers.copies)
+            self.cluster.send(node.name, "client", self._on_reply, waiter, answer, node.name, answers.copies)
 
-    def _hear(self, _: str, waiter: Any, answer: Any, node: str, copies: int) -> None:
-        self._note(waiter, node, f"{self._told(answer)} ({copies} {'copy' if copies == 1 else 'copies'})")
+    def _on_reply(self, _: str, waiter: Any, answer: Any, node: str, copies: int) -> None:
+        self._note(waiter, node, f"{self._format_reply(answer)} ({copies} {'copy' if copies == 1 else 'copies'})")
 
-    def _told(self, answer: Any) -> str:
+    def _format_reply(self, answer: Any) -> str:
         if isinstance(answer, Refusal):
             return answer.code if answer.primary is None else f"{answer.code}, ask {answer.primary}"
         return self.vocabulary.told(answer)
 
-    def _note(self, waiter: Any, node: str, told: str) -> None:
-        self.cluster.note(f"client {waiter}: {node} says {told}")
+    def _note(self, waiter: Any, node: str, text: str) -> None:
+        self.cluster.note(f"client {waiter}: {node} says {text}")
 
     def check(self, cluster: Cluster) -> None:
-        """Its answers stand in the trace."""
+        """Do nothing: the replies are checked by comparing traces."""
 
 
 class ScriptedCluster(FaultyCluster):
-    """A calm cluster whose messages can be held back, and whose witness says whom it refuses."""
+    """A cluster without random faults that can hold back messages and traces the witness's refusals."""
 
     def __init__(self, vocabulary: Vocabulary) -> None:
         self.client = ScriptedClient(vocabulary)
@@ -165,20 +165,20 @@ class ScriptedCluster(FaultyCluster):
         self.lines.append(what)
 
     def release(self, kind: str) -> None:
-        """Let messages of one kind go on their way, in the order in which they were sent."""
-        for place, (receiver, deliver, arguments) in enumerate(self.kept_of(kind)):
-            self.after(place + 1, deliver, receiver, *arguments)
+        """Deliver the held messages of one type in their original order, and stop holding that type."""
+        for index, (receiver, deliver, arguments) in enumerate(self.kept_of(kind)):
+            self.after(index + 1, deliver, receiver, *arguments)
 
     def kept_of(self, kind: str) -> list[Kept]:
-        """Take out what was kept of one kind, and keep no more of it."""
+        """Remove and return the held messages of one type, and stop holding that type."""
         self.let_pass(kind)
-        taken = [one for one in self.held if type(one.arguments[0]).__name__ == kind]
-        self.held = [one for one in self.held if type(one.arguments[0]).__name__ != kind]
+        taken = [message for message in self.held if type(message.arguments[0]).__name__ == kind]
+        self.held = [message for message in self.held if type(message.arguments[0]).__name__ != kind]
         return taken
 
     def let_pass(self, kind: str) -> None:
-        """Keep no more of one kind."""
-        self.holding = {one for one in self.holding if one[0] != kind}
+        """Stop holding new messages of one type."""
+        self.holding = {rule for rule in self.holding if rule[0] != kind}
 
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
         kind = type(arguments[0]).__name__
@@ -188,19 +188,19 @@ class ScriptedCluster(FaultyCluster):
             super().send(sender, receiver, deliver, *arguments)
 
     def _ask_witness(self, _: str, message: Any) -> None:
-        """A refusal is repeated with every attempt; the trace tells it once."""
+        """Deliver a message to the witness, and trace each distinct refusal once although every retry repeats it."""
         before = Counter(self.witness.ignored) if self.witness is not None else Counter()
         super()._ask_witness(_, message)
         if self.witness is None or not isinstance(message, Prevote | CompareAndSwap):
             return
-        for why in self.witness.ignored - before:
-            refusal = f"w refuses {message.member.node} in epoch {message.epoch}: {why}"
+        for reason in self.witness.ignored - before:
+            refusal = f"w refuses {message.member.node} in epoch {message.epoch}: {reason}"
             if refusal not in self.refusals:
                 self.refusals.add(refusal)
                 self.note(refusal)
 
     def forge(self, kind: str, sender: str, receiver: str, epoch: int) -> None:
-        """A message that its sender's key was used for, and that no sound node sends."""
+        """Deliver a forged `Outdated` or `Beacon` message, as an attacker with the sender's key could."""
         member = self.nodes[sender].member
         register = Register(CLUSTER_ID, epoch, member, members(member), 1)
         forged: dict[str, Message] = {
@@ -210,7 +210,7 @@ class ScriptedCluster(FaultyCluster):
         self._deliver(receiver, forged[kind], sender)
 
     def show_log(self, name: str, type_: str) -> None:
-        """Note the events of one type on a node's disk."""
+        """Trace the events of one type on a node's disk."""
         found = [
             (batch.first_seq + entry.offset, entry)
             for batch in self.nodes[name].log.batches()
@@ -224,7 +224,7 @@ class ScriptedCluster(FaultyCluster):
             self.note(f"{name} logged no {type_}")
 
     def show_why(self, name: str) -> None:
-        """Note what a node says about not serving."""
+        """Trace the reason why a node is not serving."""
         node = self.nodes[name]
         if node.replica is not None:
             self.note(f"{name} waits: {node.replica.waits_for(self.clock(name)) or 'for nothing'}")
@@ -233,8 +233,11 @@ class ScriptedCluster(FaultyCluster):
 
 
 def play(script: str, vocabularies: Sequence[Vocabulary] = (LEDGER,)) -> str:
-    """Carry out a script; give it back with what happened after each command. Raises Violation, and ValueError
-    for a line that is no command. A script is about the first vocabulary's application unless it names another."""
+    """Run a script and return it with the trace inserted after each command.
+
+    The first vocabulary is used unless the script names another application. Raise `Violation` if an invariant is
+    broken and `ValueError` for an unknown command.
+    """
     vocabulary = vocabularies[0]
     cluster: ScriptedCluster | None = None
     transcript: list[str] = []
@@ -245,19 +248,19 @@ def play(script: str, vocabularies: Sequence[Vocabulary] = (LEDGER,)) -> str:
             words = line.removeprefix(PROMPT).split()
             transcript.append(line)
             if cluster is None and words[:1] == ["application"]:
-                vocabulary = _named(" ".join(words[1:]), vocabularies)
+                vocabulary = _find_vocabulary(" ".join(words[1:]), vocabularies)
                 continue
             cluster = cluster or ScriptedCluster(vocabulary)
-            _obey(cluster, words)
+            _run_command(cluster, words)
             transcript += cluster.lines
             cluster.lines = []
     if cluster is not None:
-        _come_to_rest(cluster)
+        _heal_and_check(cluster)
     return "\n".join(transcript) + "\n"
 
 
-def _come_to_rest(cluster: ScriptedCluster) -> None:
-    """I4, I5, I7 and I8 are seen on a healed cluster only. What was kept back by then is lost."""
+def _heal_and_check(cluster: ScriptedCluster) -> None:
+    """Heal the cluster, dropping held messages, and check the invariants that need a settled state (I4, I5, I7, I8)."""
     cluster.holding.clear()
     cluster.held.clear()
     cluster.heal()
@@ -266,14 +269,14 @@ def _come_to_rest(cluster: ScriptedCluster) -> None:
     cluster.checker.on_end(cluster.logs(), replicas)
 
 
-def _named(application: str, vocabularies: Sequence[Vocabulary]) -> Vocabulary:
+def _find_vocabulary(application: str, vocabularies: Sequence[Vocabulary]) -> Vocabulary:
     for vocabulary in vocabularies:
         if vocabulary.application == application:
             return vocabulary
-    raise ValueError(f"no application {application!r}")
+    raise ValueError(f"unknown application {application!r}")
 
 
-def _obey(cluster: ScriptedCluster, words: list[str]) -> None:
+def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
     match words:
         case ["run", ms]:
             cluster.run_for(int(ms) * 1_000)
@@ -319,10 +322,10 @@ def _obey(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.show_log(node, type_)
         case ["why", node]:
             cluster.show_why(node)
-        case ["cut", one, "->", two]:
-            cluster.cut([(_address(one), _address(two))], FOREVER_US)
-        case ["cut", one, two]:
-            cluster.cut([(_address(one), _address(two)), (_address(two), _address(one))], FOREVER_US)
+        case ["cut", first, "->", second]:
+            cluster.cut([(_address(first), _address(second))], FOREVER_US)
+        case ["cut", first, second]:
+            cluster.cut([(_address(first), _address(second)), (_address(second), _address(first))], FOREVER_US)
         case ["mend"]:
             cluster.cuts.clear()
         case ["hold", kind, sender, "->", receiver]:
@@ -338,7 +341,7 @@ def _obey(cluster: ScriptedCluster, words: list[str]) -> None:
         case ["jump", ms]:
             cluster.jump_clock(int(ms) * 1_000)
         case _:
-            raise ValueError(f"no command: {' '.join(words)!r}")
+            raise ValueError(f"unknown command: {' '.join(words)!r}")
 
 
 def _address(name: str) -> str:

@@ -1,4 +1,4 @@
-"""One seeded schedule: load under faults, healing, load again; then every invariant on what is left."""
+"""Run one seeded schedule: apply load under faults, heal the cluster, let it settle and check all invariants."""
 
 from __future__ import annotations
 
@@ -19,21 +19,24 @@ FAULTS_MIN = 3
 SEED_BITS = 64
 FAULTY_US = CALMING_US
 FAULTY_US_MAX = 40_000_000
-"""The faulty phase goes on beyond `FAULTY_US`, ever calmer, until enough was asked and enough went wrong."""
+"""Limit on the fault phase, which continues past `FAULTY_US` until `COMMANDS_MIN` and `FAULTS_MIN` are reached."""
 
 HEALING_US = 2_000_000
-"""From the last disk that hangs to both nodes in sync: silence, a takeover and a rejoining, with messages of before
-healing still under way. The longest of 600 schedules took 1 550 ms."""
+"""Time allowed from the end of the last disk hang until both nodes are in sync.
+
+It covers a timeout, a takeover and a rejoin while old messages are still in flight. The slowest of 600 schedules took 1
+550 ms.
+"""
 
 COMMIT_US = 2_000_000
-"""From there to the next commit: clients find the server again. The longest of 600 schedules took 780 ms."""
+"""Time allowed for the first commit after the nodes are in sync. The slowest of 600 schedules took 780 ms."""
 
 FINISHING_US = 8_000_000
 
 
 @dataclass(slots=True, frozen=True)
 class ScheduleResult:
-    """What a schedule met: at least COMMANDS_MIN commands and FAULTS_MIN faults, all before it was healed."""
+    """Statistics of a schedule. `commands` and `faults` count only the phase before healing."""
 
     seed: int
     commands: int
@@ -53,9 +56,11 @@ def run(
     draw: int = 0,
     struck: list[int] | None = None,
 ) -> ScheduleResult:
-    """Run one schedule. Faults whose numbers are in `without` are left out; another `draw` is the same faults and
-    clients with other delays and losses of messages. `trace` and `struck` get lines and the numbers of faults as they
-    happen. Raises Violation (es.testing.checker), and whatever a production assertion raises.
+    """Run one schedule and return its statistics.
+
+    Faults whose numbers are in `without` are skipped. A different `draw` keeps the faults and clients but changes
+    message delays and losses. Trace lines and fault numbers are appended to `trace` and `struck` as they occur. Raise
+    `Violation` if an invariant is broken; exceptions from production code propagate.
     """
     profile = profile or FaultProfile.drawn(seed)
     cluster = WatchedCluster(seed | draw << SEED_BITS, machines, load, timing or Timing(), profile)
@@ -71,7 +76,7 @@ def run(
     commands = load.commands
     _heal(cluster)
     load.stop()
-    cluster.run_until(lambda: load.idle() and cluster.settled(), FINISHING_US, "all that was asked ends, equal logs")
+    cluster.run_until(lambda: load.idle() and cluster.settled(), FINISHING_US, "an idle cluster with equal logs")
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
     cluster.checker.on_end(cluster.logs(), replicas)
     load.check(cluster)
@@ -80,7 +85,7 @@ def run(
 
 
 def _heal(cluster: FaultyCluster) -> None:
-    """Liveness: without further faults both nodes come back in sync, and a commit follows (the checker's point 8)."""
+    """Heal the cluster and check liveness: both nodes must get back in sync, and a commit must follow."""
     cluster.heal()
     cluster.run_until(cluster.in_sync, cluster.hung_us + HEALING_US, "one active server with both in sync")
     floor = cluster.checker.committed_seq

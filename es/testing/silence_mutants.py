@@ -1,5 +1,7 @@
-"""The protocol with one rule about time broken: how long a server is silent, what a lease covers, what a freeze or a
-stall means (es.testing.mutants says how)."""
+"""Mutants that break the timing rules: failure detection, leases, freezes and disk stalls.
+
+See `es.testing.mutants` for how mutants are applied.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,7 @@ _adopt = DataNode.adopt
 _truncate_after = DataNode.truncate_after
 
 
-def _start_in_silence(self: Replica, *arguments: Any) -> None:
+def _start_without_grace(self: Replica, *arguments: Any) -> None:
     _replica_init(self, *arguments)
     assert self.following is not None
     self.following.heard_us = LONG_AGO_US
@@ -40,18 +42,18 @@ def _take_late_grant(self: Replica, granted: Granted, now: Instant) -> None:
     _on_granted(self, granted, now)
 
 
-def _hear_by_their_clock(self: Following, beacon: Beacon, now_us: int) -> None:
+def _use_sender_clock(self: Following, beacon: Beacon, now_us: int) -> None:
     before_us = self._beacon_sent_us
     _on_beacon(self, beacon, now_us)
     if self._beacon_sent_us > before_us:
         self.heard_us = beacon.sent_us
 
 
-def _lives_if_heard(self: Witness, primary: Member, now_us: int) -> bool:
+def _alive_only_if_heard(self: Witness, primary: Member, now_us: int) -> bool:
     return now_us - self.heard_us.get(primary, LONG_AGO_US) < self.timing.grace_us
 
 
-def _never_lives(self: Witness, primary: Member, now_us: int) -> bool:  # noqa: ARG001 - it takes a method's place
+def _never_alive(self: Witness, primary: Member, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return False
 
 
@@ -80,20 +82,20 @@ def _emit_in_a_stall(self: Leading, now: Instant) -> None:
     node.out.append(Emit(beacon))
 
 
-def _speak_unless_halted(self: Replica, now: Instant) -> bool:  # noqa: ARG001 - it takes a method's place
+def _send_unless_halted(self: Replica, now: Instant) -> bool:  # noqa: ARG001 - patched signature
     return self.role is not Role.HALTED
 
 
-def _never_stalled(self: DataNode, now_us: int) -> bool:  # noqa: ARG001 - likewise
+def _never_stalled(self: DataNode, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return False
 
 
-def _always_old(self: FrozenTurn, source: str, now_us: int) -> bool:  # noqa: ARG001 - likewise
+def _always_old(self: FrozenTurn, source: str, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
-def _owe_nothing(self: Leading, extension_us: int, now: Instant) -> None:
-    """Nothing is ever given back."""
+def _skip_extension(self: Leading, extension_us: int, now: Instant) -> None:
+    """Never extend deadlines after an outage."""
 
 
 def _adopt_and_keep_time(self: DataNode, register: Register, now_us: int) -> None:
@@ -102,7 +104,7 @@ def _adopt_and_keep_time(self: DataNode, register: Register, now_us: int) -> Non
     self.last_ts_us = known_us
 
 
-def _cut_and_keep_time(self: DataNode, seq: int) -> None:
+def _truncate_and_keep_time(self: DataNode, seq: int) -> None:
     known_us = self.last_ts_us
     _truncate_after(self, seq)
     self.last_ts_us = known_us
@@ -110,44 +112,44 @@ def _cut_and_keep_time(self: DataNode, seq: int) -> None:
 
 SILENCE_MUTANTS: dict[str, Mutant] = {
     "no grace after the own start": Mutant(
-        "R5", "a backup that has just started takes its primary for silent", ((Replica, "__init__", _start_in_silence),)
+        "R5", "a backup skips the grace period after it starts", ((Replica, "__init__", _start_without_grace),)
     ),
     "grant after the primary spoke": Mutant(
-        "R5", "a grant counts though the primary was heard since it was asked for",
+        "R5", "a grant is used although the primary has been heard since the prevote",
         ((Replica, "_on_granted", _take_late_grant),),
     ),
     "silence by the primary's clock": Mutant(
-        "R5", "a backup counts silence from the time that a beacon bears",
-        ((Following, "on_beacon", _hear_by_their_clock),),
+        "R5", "a backup measures silence from the sender's timestamp in the beacon",
+        ((Following, "on_beacon", _use_sender_clock),),
     ),
     "witness grants without silence": Mutant(
-        "R5", "the witness grants a prevote though it hears the primary", ((Witness, "_lives", _never_lives),)
+        "R5", "the witness grants a prevote though it hears the primary", ((Witness, "_lives", _never_alive),)
     ),
     "no start barrier of the witness": Mutant(
-        "R5", "a witness that has just started takes the primary for silent", ((Witness, "_lives", _lives_if_heard),)
+        "R5", "the witness skips the grace period after it starts", ((Witness, "_lives", _alive_only_if_heard),)
     ),
     "lease from the arrival": Mutant(
-        "R7", "a lease runs from when the acknowledgement came, not from when the beacon was sent",
+        "R7", "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
         ((Leading, "on_beacon_ack", _lease_from_arrival),),
     ),
     "read without the lease of pending": Mutant(
-        "R7", "a read needs the leases of in_sync alone", ((Leading, "may_read", _read_without_pending),)
+        "R7", "reads ignore the lease of a pending backup", ((Leading, "may_read", _read_without_pending),)
     ),
     "clock read once a turn": Mutant(
-        "R7", "what a process drains after a freeze is judged by the time before it",
+        "R7", "input drained after a freeze is processed with the clock reading from before it",
         ((FrozenTurn, "is_old_for", _always_old),),
     ),
     "speaks while stalled": Mutant(
-        "R9", "a primary whose disk hangs goes on sending beacons and heartbeats",
-        ((Leading, "_emit_beacon", _emit_in_a_stall), (Replica, "speaks", _speak_unless_halted)),
+        "R9", "a primary whose disk hangs keeps sending beacons and heartbeats",
+        ((Leading, "_emit_beacon", _emit_in_a_stall), (Replica, "speaks", _send_unless_halted)),
     ),
-    "stall never noticed": Mutant("R9", "no write ever takes too long", ((DataNode, "stalled", _never_stalled),)),
+    "stall never noticed": Mutant("R9", "slow writes are never detected", ((DataNode, "stalled", _never_stalled),)),
     "outage never extended": Mutant(
-        "R13", "holds run on through outages, for none is ever logged", ((Leading, "_owe", _owe_nothing),)
+        "R13", "outages are never logged, so holds expire during them", ((Leading, "_owe", _skip_extension),)
     ),
     "time of a deposed primary": Mutant(
-        "R13", "an outage counts from what the clock of a deposed primary came to, not from what its successor's did",
-        ((DataNode, "adopt", _adopt_and_keep_time), (DataNode, "truncate_after", _cut_and_keep_time)),
+        "R13", "an outage is measured from a deposed primary's log time instead of its successor's",
+        ((DataNode, "adopt", _adopt_and_keep_time), (DataNode, "truncate_after", _truncate_and_keep_time)),
     ),
 }  # fmt: skip
-"""By name: what a schedule is run with to see it found."""
+"""The timing mutants, by name."""

@@ -1,4 +1,4 @@
-"""Virtual time, the clocks of the machines, and the network between them: what a simulated process lives in."""
+"""The environment of simulated processes: virtual time, machine clocks and the network."""
 
 from __future__ import annotations
 
@@ -18,8 +18,11 @@ LINK_US = (100, 1_500)
 
 
 class World:
-    """Time is in microseconds since the start. Everything random comes from `seed`; `faults` says what the network
-    loses, doubles and delays, and whether wall clocks disagree."""
+    """A discrete-event simulation of time and the network.
+
+    Time is in microseconds since the start, and all randomness comes from `seed`. `faults` sets the rates of lost,
+    duplicated and delayed messages. Wall clocks are skewed unless the profile is `CALM`.
+    """
 
     def __init__(self, seed: int, faults: FaultProfile) -> None:
         self.seed = seed
@@ -37,12 +40,12 @@ class World:
     # -- time
 
     def after(self, delay_us: int, call: Callable[..., None], *arguments: Any) -> None:
-        """Do something later."""
+        """Schedule `call(*arguments)` to run after `delay_us`."""
         self._order += 1
         heappush(self._events, (self.now_us + delay_us, self._order, call, arguments))
 
     def run_for(self, duration_us: int) -> None:
-        """Let virtual time pass."""
+        """Advance virtual time by `duration_us`, running the events that fall due."""
         until_us = self.now_us + duration_us
         events = self._events
         while events and events[0][0] <= until_us:
@@ -51,7 +54,7 @@ class World:
         self.now_us = until_us
 
     def run_until(self, fact: Callable[[], bool], within_us: int, what: str) -> None:
-        """Let time pass until a fact holds; liveness is violated if it does not in time."""
+        """Advance time until `fact()` is true. Raise a liveness `Violation` if that takes longer than `within_us`."""
         until_us = self.now_us + within_us
         while not fact():
             if self.now_us >= until_us:
@@ -59,12 +62,12 @@ class World:
             self.run_for(10_000)
 
     def clock(self, process: str) -> Instant:
-        """What a process reads from the clocks of its machine: a node, the witness, or what a load runs."""
+        """Return the current clock reading of a process: a node, the witness or a workload's client."""
         clock = self._clocks.get(process) or self._clock_of(process)
         return clock.read(self.now_us)
 
     def read_us(self, process: str) -> int:
-        """Real time at which a process read what `clock` gives it."""
+        """Return the simulation time at which the process took the reading that `clock` returns."""
         return self.now_us
 
     def _clock_of(self, process: str) -> SimulatedClock:
@@ -74,7 +77,7 @@ class World:
         return clock
 
     def jump_clock(self, by_us: int, name: str | None = None) -> None:
-        """Move the wall clock of a node's machine, or of every machine."""
+        """Move the wall clock of the named machine, or of all machines."""
         clocks = self._clocks.values() if name is None else [self._clock_of(name)]
         for clock in clocks:
             clock.jump(by_us)
@@ -82,18 +85,18 @@ class World:
         self.note(f"{whose} moved by {by_us // 1000} ms")
 
     def note(self, what: str) -> None:
-        """One line of the trace, if one is kept."""
+        """Append a line to the trace, if tracing is enabled."""
         if self.trace is not None:
             self.trace.append(f"{self.now_us / 1000:10.3f} {what}")
 
     def between(self, low: int, high: int) -> int:
-        """A whole number from `low` to `high`, both included, drawn from the seed."""
+        """Return a seeded random integer from `low` to `high`, inclusive."""
         return between(self.random, low, high)
 
     # -- network
 
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
-        """Put a message on the virtual network: it may be lost, late, doubled or overtaken."""
+        """Send a message over the virtual network, which may lose, delay, duplicate or reorder it."""
         if self.cuts and (sender, receiver) in self.cuts:
             self.counts["cut off"] += 1
             return
@@ -112,14 +115,14 @@ class World:
             self.after(delay_us + self.between(0, 50_000), deliver, receiver, *arguments)
 
     def cut(self, links: Sequence[tuple[str, str]], duration_us: int) -> None:
-        """Cut directed links for a while."""
+        """Cut the directed (sender, receiver) links for `duration_us`."""
         for link in links:
             self.cuts[link] += 1
         self.note("cut " + ", ".join(f"{sender} -> {receiver}" for sender, receiver in links).replace(WITNESS, "w"))
         self.after(duration_us, self.mend, links)
 
     def mend(self, links: Sequence[tuple[str, str]]) -> None:
-        """End one cut of each link."""
+        """Undo one cut of each link. A link stays down while other cuts overlap."""
         for link in links:
             self.cuts[link] -= 1
             if self.cuts[link] <= 0:
@@ -127,5 +130,5 @@ class World:
 
 
 def between(draw: random.Random, low: int, high: int) -> int:
-    """A whole number from `low` to `high`, both included."""
+    """Return a random integer from `low` to `high`, inclusive."""
     return low + int(draw.random() * (high - low + 1))

@@ -58,9 +58,9 @@ def test_every_fault_has_a_scenario_and_every_scenario_a_fault() -> None:
 
 def test_a_line_that_is_no_command_is_named() -> None:
     for line in ("explode a", "freeze a 5 ears", "credit x at a", "run 5\n> application rooms"):
-        with pytest.raises(ValueError, match=f"no command: '{line.rpartition('> ')[2]}'"):
+        with pytest.raises(ValueError, match=f"unknown command: '{line.rpartition('> ')[2]}'"):
             play(f"> {line}\n", VOCABULARIES)
-    with pytest.raises(ValueError, match="no application 'chess'"):
+    with pytest.raises(ValueError, match="unknown application 'chess'"):
         play("> application chess\n", VOCABULARIES)
 
 
