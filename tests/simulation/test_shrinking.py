@@ -60,7 +60,7 @@ def test_no_run_is_made_beyond_the_bounds() -> None:
 
 
 def test_what_does_not_fail_cannot_be_shrunk() -> None:
-    with pytest.raises(ValueError, match="nothing fails"):
+    with pytest.raises(ValueError, match="it does not fail"):
         shrink(Schedule(LEDGER, 7), None)
 
 

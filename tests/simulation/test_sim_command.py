@@ -51,7 +51,7 @@ def test_a_sound_run_for_people_ends_with_no_violation() -> None:
     assert result.exit_code == 0
     assert result.stdout.startswith(f"{2 * len(LOADS)} schedules in ")
     assert "\ntransitions " in result.stdout
-    assert "pairs never met:\n" in result.stdout
+    assert "pairs never covered:\n" in result.stdout
     assert result.stdout.endswith("\nno violation\n")
     assert result.stderr == ""
 
@@ -117,14 +117,14 @@ def test_a_trace_in_json_goes_to_stderr() -> None:
 def test_what_alters_one_schedule_needs_one(option: tuple[str, str]) -> None:
     result = sim(*option)
     assert result.exit_code == 2
-    assert "name its --load and its --seed" in result.stderr
+    assert "specify --load and --seed" in result.stderr
 
 
 @pytest.mark.parametrize("option", [("--seeds", "5"), ("--first", "3")])
 def test_one_seed_alone_is_no_range_of_seeds(option: tuple[str, str]) -> None:
     result = sim("--seed", "3", *option)
     assert result.exit_code == 2
-    assert "goes with neither --seeds nor --first" in result.stderr
+    assert "cannot be combined with --seeds or --first" in result.stderr
 
 
 def test_the_module_is_the_command() -> None:

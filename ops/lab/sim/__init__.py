@@ -1,2 +1,5 @@
-"""Seeded schedules of the whole system in one thread: the production cores of servers and witness, simulated
-clients, network, disks and clocks. `python -m ops.lab.sim --help` says how to run them."""
+"""Deterministic simulation of the whole system in one thread.
+
+The production cores of the servers and the witness run against simulated clients, network, disks and clocks. See
+`aulario sim --help`.
+"""

@@ -1,4 +1,4 @@
-"""`python -m ops.lab.sim`: the same as `aulario sim`."""
+"""Make `python -m ops.lab.sim` equivalent to `aulario sim`."""
 
 import sys
 

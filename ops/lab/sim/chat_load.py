@@ -1,5 +1,7 @@
-"""Operators of a chat under the simulator, and lock services that start again and again: each repeats a request until
-it is answered. What was acknowledged must stand in the log, which must be one that the checker accepts."""
+"""Simulated chat workload: operators and repeatedly restarting lock services, retrying until they get a reply.
+
+Every acknowledged change must be in the log, and the log must pass the chat registry's checker.
+"""
 
 from __future__ import annotations
 
@@ -29,52 +31,52 @@ from projections.chat.registry import (
 
 CLIENTS: Final = 8
 COMMON: Final = 6
-"""Groups and users that all clients make and remove."""
+"""Number of shared groups, and of shared users, that all clients create and delete."""
 
 
 class ChatLoad(RepeatingClients):
-    """See es.testing.cluster.Load."""
+    """A workload (`es.testing.cluster.Load`) of random chat registry commands."""
 
     application = NAME
 
     def __init__(self, seed: int) -> None:
         super().__init__(random.Random(f"chat {seed}"), CLIENTS)
         self.kept: set[tuple[str, str]] = set()
-        """Memberships that were acknowledged and are never ended."""
+        """Acknowledged (user, group) memberships that no command removes."""
 
         self.epochs: dict[str, int] = {}
 
     def next_command(self, client: Client) -> Command:
-        """See RepeatingClients."""
+        """Return a random command on the client's own or the shared users and groups."""
         own = f"{client.name}.{client.number}"
         group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
-        drawn: Sequence[Request] = [
+        candidates: Sequence[Request] = [
             CreateGroup(f"own {client.name}"), CreateUser(f"own-{own}", (f"own {client.name}",)), BeginEpoch(own),
             CreateGroup(group), DestroyGroup(group), CreateUser(user, (group,)), DestroyUser(user),
             Join(user, group), Leave(user, group),
         ]  # fmt: skip
-        return Command(f"operator:{client.name}", self.random.choice(drawn))
+        return Command(f"operator:{client.name}", self.random.choice(candidates))
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Take an answer to any attempt, however old."""
+        """Check a reply, even if it answers an old attempt."""
         if isinstance(answer, Refusal):
             return
         assert isinstance(answer, RegistryAnswer)
         name, number, command = waiter
         if answer.code == "OK":
-            self._keep(command.request, answer)
+            self._record(command.request, answer)
         self.answered(name, number, node)
 
-    def _keep(self, request: Request, answer: RegistryAnswer) -> None:
+    def _record(self, request: Request, answer: RegistryAnswer) -> None:
         if isinstance(request, CreateUser) and request.user.startswith("own-"):
             self.kept.add((request.user, request.groups[0]))
         elif isinstance(request, BeginEpoch):
             known = self.epochs.setdefault(request.life, answer.epoch)
             if known != answer.epoch or len({*self.epochs.values()}) < len(self.epochs):
-                raise Violation("epoch", f"{request.life} was told epoch {answer.epoch}: {self.epochs}")
+                raise Violation("epoch", f"{request.life} got conflicting epoch {answer.epoch}: {self.epochs}")
 
     def check(self, cluster: Cluster) -> None:
-        """What was acknowledged stands in the log."""
+        """Check the log, and that every acknowledged membership exists in the final state."""
         batches = [*cluster.nodes["a"].log.batches()]
         for broken in check_registry(batches):
             raise Violation(broken.rule, f"seq {broken.seq}: {broken.sentence}")
@@ -83,4 +85,4 @@ class ChatLoad(RepeatingClients):
         assert isinstance(state, Registry)
         for user, group in self.kept:
             if group not in state.users.get(user, ()):
-                raise Violation("member", f"{user} was put into {group!r}, and is not there")
+                raise Violation("member", f"{user} was added to {group!r} but is not a member")

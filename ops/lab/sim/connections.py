@@ -1,5 +1,8 @@
-"""What ZeroMQ over TCP makes of the virtual network: nothing is doubled, and what one socket sends another arrives in
-its order. A message is lost with the connection that breaks under it."""
+"""Simulate ZeroMQ over TCP on the virtual network.
+
+Messages on one connection arrive in order and are never duplicated. A message can be lost, as when its connection
+breaks.
+"""
 
 from __future__ import annotations
 
@@ -11,14 +14,14 @@ from es.testing.world import LINK_US
 
 
 class Connections:
-    """Between programs, faculties and servers, under the cluster's faults and cuts."""
+    """Carry messages between programs, faculties and servers, subject to the cluster's faults and cut links."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._last_us: dict[tuple[str, str, bytes], int] = {}
 
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
-        """Over a connection for this one message."""
+        """Send a message over a one-time connection, with no ordering guarantee."""
         delay_us = self._transit_us(sender, receiver)
         if delay_us is not None:
             self._cluster.after(delay_us, deliver, *arguments)
@@ -26,7 +29,7 @@ class Connections:
     def send_in_order(
         self, sender: str, receiver: str, stream: bytes, deliver: Callable[..., None], *arguments: Any
     ) -> None:
-        """Over the lasting connection of that name."""
+        """Send a message over the persistent connection `stream`, preserving its order."""
         delay_us = self._transit_us(sender, receiver)
         if delay_us is None:
             return

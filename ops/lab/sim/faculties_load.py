@@ -1,5 +1,7 @@
-"""Programs and faculties of both patterns under the simulator: the production cores of both, in front of them the
-production core of a server's door, between them the very bytes of the wire."""
+"""End-to-end simulated workload: programs, faculties of both messaging patterns, and the servers' frontends.
+
+All of them run their production cores and exchange real encoded messages.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,7 @@ LIMIT_US = (300_000, 1_800_000)
 THINK_US = (0, 120_000)
 RIVAL_US = (0, 150_000)
 RIVALS = 0.15
-"""The share of askings that are contradicted while they wait."""
+"""Fraction of requests that get a concurrent, conflicting request with the same transaction id."""
 
 PAUSE_US = (50_000, 500_000)
 FAULT_US = (100_000, 900_000)
@@ -43,8 +45,11 @@ CUT_US = (50_000, 1_200_000)
 
 @dataclass(slots=True)
 class Program:
-    """Who asks one faculty, under a new name now and then. `asking` is what waits for an answer, on the connection
-    called `peer`. `rival` asks something else under an id that this one is asking, and asks it once."""
+    """A simulated program that sends requests to one faculty and occasionally changes its name.
+
+    `asking` is the outstanding request and `peer` is its connection. `rival` is a companion client that sends a
+    conflicting request with the same transaction id, and gives up without asking again.
+    """
 
     name: str
     faculty: VirtualFaculty
@@ -59,7 +64,7 @@ class Program:
 
 
 class FacultiesLoad:
-    """`PROGRAMS` programs at each of as many faculties as there are `PATTERNS`, and what goes wrong with those."""
+    """A workload with one faculty per entry in `PATTERNS`, `PROGRAMS` programs each, and random faculty faults."""
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"faculties {seed}")
@@ -74,10 +79,10 @@ class FacultiesLoad:
         self.network: Connections
         self.servers: VirtualServers
 
-    # -- what the cluster calls
+    # -- Load interface
 
     def start(self, cluster: Cluster) -> None:
-        """Every process begins, every program at a moment of its own."""
+        """Start the faculties and frontends, and start each program after a random delay."""
         self.cluster = cluster
         self.journal.checker = cluster.checker
         self.network = Connections(cluster)
@@ -96,27 +101,27 @@ class FacultiesLoad:
         self._plan_fault()
 
     def stop(self) -> None:
-        """Every program learns the result of what it has asked, and begins nothing new."""
+        """Stop issuing new requests. Programs keep retrying until they have their results."""
         self.stopped = True
 
     def idle(self) -> bool:
-        """True when every program knows its result and nothing is held."""
+        """Return whether every program has its result and no rooms are on hold."""
         rivals = [program.rival for program in self.programs]
-        done = all(one is None or one.is_done for one in (*self.programs, *rivals))
+        done = all(client is None or client.is_done for client in (*self.programs, *rivals))
         return done and nothing_held(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Never called: answers leave by the servers' doors."""
-        raise AssertionError(f"{node} answers {waiter} past its door")
+        """Fail if called: in this workload, replies go through the servers' frontends."""
+        raise AssertionError(f"{node} replied to {waiter} without going through its frontend")
 
     def check(self, cluster: Cluster) -> None:
-        """I5, I9: the log alone, and against it everything the clients were told."""
+        """Check the log, and every reply that clients received against it (I5, I9)."""
         self.journal.check_log(cluster.nodes["a"].log)
 
     # -- programs
 
     def _begin(self, program: Program) -> None:
-        """Something new."""
+        """Start a new transaction."""
         if self.stopped:
             return
         draw = self.random
@@ -131,7 +136,7 @@ class FacultiesLoad:
         )  # fmt: skip
         self._ask(program)
         if draw.random() < RIVALS:
-            self.cluster.after(draw.randint(*RIVAL_US), self._contradict_meanwhile, program, program.request)
+            self.cluster.after(draw.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
 
     def _ask(self, program: Program) -> None:
         program.is_done = False
@@ -142,7 +147,7 @@ class FacultiesLoad:
         self._attempt(program, program.asking)
 
     def _attempt(self, program: Program, asking: Asking) -> None:
-        """The next connection; the one before is closed."""
+        """Close the current connection and retry on a new one, or give up if no attempts remain."""
         if program.asking is not asking:
             return
         self.waiting.pop(program.peer, None)
@@ -172,10 +177,10 @@ class FacultiesLoad:
         else:
             self._on_reply(program, reply)
 
-    def _on_no_answer(self, program: Program, none: NoAnswer) -> None:
+    def _on_no_answer(self, program: Program, no_answer: NoAnswer) -> None:
         program.asking = None
         self.cluster.counts["programs without an answer"] += 1
-        self.journal.left_in_doubt((program.faculty.id, none.transaction_id), program.request)
+        self.journal.left_in_doubt((program.faculty.id, no_answer.transaction_id), program.request)
         if program.rival is None:
             program.is_done = True
         else:
@@ -197,47 +202,43 @@ class FacultiesLoad:
         program.is_done = True
         next_step: Callable[[Program], None] = self._begin
         if res.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
-            next_step = self._repeat if chance < 0.2 else self._contradict
+            next_step = self._repeat if chance < 0.2 else self._send_conflict
         self.cluster.after(draw.randint(*(PAUSE_US if res.status == UNAVAILABLE else THINK_US)), next_step, program)
 
     def _repeat(self, program: Program) -> None:
-        """The same again, with the same id: the same result."""
+        """Send the same request with the same id, which must return the same result."""
         if not self.stopped:
             self.commands += 1
             self._ask(program)
 
-    def _contradict(self, program: Program) -> None:
-        """Something else with the same id: a conflict."""
+    def _send_conflict(self, program: Program) -> None:
+        """Send a different request with the same id, which must return a conflict."""
         if not self.stopped:
             self.commands += 1
             program.request = program.request._replace(classrooms=program.request.classrooms + 1)
             self._ask(program)
 
-    def _contradict_meanwhile(self, program: Program, request: ProgramRequest) -> None:
-        """Something else with the same id, before the first has ended or soon after."""
+    def _send_rival_conflict(self, program: Program, request: ProgramRequest) -> None:
+        """Have the rival send a different request with the same id, during or shortly after the original."""
         rival = program.rival
         if rival is not None and rival.is_done and not self.stopped:
             self.commands += 1
             rival.request = request._replace(labs=request.labs + 1)
             self._ask(rival)
 
-    # -- the world of a faculty
+    # -- World interface, called by the faculties
 
     def to_server(self, faculty: VirtualFaculty, server: str, route: bytes, payload: bytes) -> None:
-        """See World."""
         arguments = server, route, faculty.pattern, payload
         self.network.send_in_order(faculty.name, server, route, self.servers.receive, *arguments)
 
     def to_program(self, faculty: VirtualFaculty, peer: bytes, payload: bytes) -> None:
-        """See World."""
         self.network.send(faculty.name, "programs", self._on_answer, peer, payload)
 
     def submitted(self, message: Reserve | Answer) -> None:
-        """See World."""
         self.commands += self.journal.submitted(message)
 
     def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
-        """See World."""
         self.journal.delivered(faculty_id, message)
 
     def _to_peer(self, server: str, route: bytes, payload: bytes) -> None:
@@ -248,12 +249,12 @@ class FacultiesLoad:
         for faculty in self.faculties.values():
             self.network.send_in_order(server, faculty.name, b"beats", faculty.on_beat, frame)
 
-    # -- what goes wrong with faculties
+    # -- faculty faults
 
     def _plan_fault(self) -> None:
-        self.cluster.after(self.random.randint(*FAULT_US), self._strike)
+        self.cluster.after(self.random.randint(*FAULT_US), self._inject_fault)
 
-    def _strike(self) -> None:
+    def _inject_fault(self) -> None:
         if self.cluster.faults is CALM:
             return
         self._plan_fault()
@@ -276,7 +277,7 @@ class FacultiesLoad:
             case "mute":
                 self._cut(to_server)
             case "isolated":
-                self._cut(*((faculty.name, one) for one in "ab"), *((one, faculty.name) for one in "ab"))
+                self._cut(*((faculty.name, name) for name in "ab"), *((name, faculty.name) for name in "ab"))
 
     def _cut(self, *links: tuple[str, str]) -> None:
         self.cluster.cut(links, self.random.randint(*CUT_US))

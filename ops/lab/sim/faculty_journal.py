@@ -1,4 +1,4 @@
-"""The journal of what programs and faculties say and are told: every hop of an answer is held against the others."""
+"""Record the messages of simulated programs and faculties, and check that each reply is the same at every hop."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ from projections.rooms.identity import transaction_id_of
 from projections.rooms.machine import NAME
 
 Asked: TypeAlias = tuple[Transaction, ProgramRequest]
-"""One request under an id. A program that contradicts itself asks several."""
+"""A request with its transaction. Conflicting requests share a transaction."""
 
 
 class FacultyJournal(Journal):
-    """A transaction's answers are seen three times: as a server's kernel releases them, as they reach the faculty on
-    the wire, and as the faculty tells its program. `own_term` is meant where a program names none."""
+    """A `Journal` that follows each reply from the server's kernel through the faculty to the program.
+
+    `own_term` is the default term for requests that name none.
+    """
 
     def __init__(self, own_term: str) -> None:
         super().__init__()
@@ -34,24 +36,27 @@ class FacultyJournal(Journal):
         self.in_doubt: set[Asked] = set()
         self.untouched: set[Asked] = set()
 
-    # -- what is asked
+    # -- requests
 
     def requested(self, transaction: Transaction, request: ProgramRequest) -> None:
-        """A program is about to ask this, for the first time or again, or to contradict what was asked."""
+        """Record that a program is about to send a request, which may be new, a retry or a conflict."""
         requests = self.requests.setdefault(transaction, [])
         if request not in requests:
             requests.append(request)
         self.untouched.discard((transaction, request))
 
     def submitted(self, message: Reserve | Answer) -> bool:
-        """A faculty sends this. True if it is the first time. Raises Violation for what no program asked, for a
-        request that was another one before, and for a second answer to the proposal."""
+        """Record a message that a faculty sends to a server, and return whether it is the first of its kind.
+
+        Raise `Violation` if no program requested it, if it differs from an earlier SOL for the same request, or if it
+        changes the faculty's answer to the proposal.
+        """
         assert message.faculty_id is not None
         transaction = message.faculty_id, message.transaction_id
         if isinstance(message, Answer):
             is_first = transaction not in self.accepts
             if transaction not in self.proposals:
-                raise Violation("I5", f"{message} answers nothing")
+                raise Violation("I5", f"{message} was sent without a proposal")
             if self.accepts.setdefault(transaction, message.accept) != message.accept:
                 raise Violation("I5", f"{message} is not the first answer")
         else:
@@ -62,33 +67,33 @@ class FacultyJournal(Journal):
         return is_first
 
     def _check_reserve(self, transaction: Transaction, reserve: Reserve) -> None:
-        """What a program asks under this id is one SOL for ever."""
+        """Check that a SOL matches a program's request, and that each request always produces the same SOL."""
         submissions = self.submissions.setdefault(transaction, [])
         if reserve in submissions:
             return
         asked = [request for request in self.requests.get(transaction, []) if self._is_asked_by(reserve, request)]
         if not asked:
-            raise Violation("I5", f"{reserve} is what no program asked")
+            raise Violation("I5", f"{reserve} matches no program's request")
         for earlier in submissions:
             if self._is_asked_by(earlier, asked[0]):
-                raise Violation("I5", f"{reserve} was {earlier} before")
+                raise Violation("I5", f"{reserve} differs from {earlier}, which was sent before")
         submissions.append(reserve)
 
     def _is_asked_by(self, reserve: Reserve, request: ProgramRequest) -> bool:
-        """Whether a faculty's SOL is what its program asked."""
+        """Return whether a faculty's SOL matches a program's request."""
         term = self.own_term if request.term is None else request.term
         return (reserve.program, reserve.classrooms, reserve.labs, reserve.term, reserve.partial) == (
             request.program, request.classrooms, request.labs, term, request.partial,
         )  # fmt: skip
 
-    # -- what is told
+    # -- replies
 
     def said(self, faculty_id: int, answer: Any, seq: int | None) -> None:
-        """A server's kernel lets an answer go."""
+        """Check a reply as a server's kernel releases it."""
         self.check(self._command_of((faculty_id, answer.transaction_id), answer), answer, seq)
 
     def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
-        """A PROP or a RES has reached the faculty: it is what was released."""
+        """Check that a PROP or RES received by a faculty matches the reply that the server released."""
         transaction = faculty_id, message.transaction_id
         if isinstance(message, Res):
             self._check_res(transaction, message)
@@ -98,7 +103,7 @@ class FacultyJournal(Journal):
             self.check(self.reserves[transaction], message, self.proposals[transaction][1])
 
     def told(self, faculty_id: int, request: ProgramRequest, res: Res) -> None:
-        """A program has its result, or the word that there is none."""
+        """Check the reply that a program received, which may be a result, a refusal or UNKNOWN."""
         transaction = faculty_id, res.transaction_id
         is_known = transaction in self.results
         if res.status == UNKNOWN:
@@ -108,31 +113,31 @@ class FacultyJournal(Journal):
                 self._check_untouched(transaction, request, res)
         elif res.status == commands.INVALID:
             if res.code != commands.CONFLICT or len(self.requests[transaction]) == 1:
-                raise Violation("I5", f"{request} was told {res}")
+                raise Violation("I5", f"{request} got an unexpected {res}")
             self.conflicts.add((transaction, request))
         elif not is_known:
-            raise Violation("I5", f"{res} was told, but no server released it")
+            raise Violation("I5", f"a program received {res}, but no server released it")
         else:
             self._check_res(transaction, res)
             self.in_doubt.discard((transaction, request))
             if self.stands.setdefault(transaction, request) != request:
-                raise Violation("A10", f"{request} was told {res}, the result of {self.stands[transaction]}")
+                raise Violation("A10", f"{request} received {res}, the result of {self.stands[transaction]}")
         if self.stands.get(transaction) == request and (transaction, request) in self.conflicts:
-            raise Violation("A10", f"{request} was told its result, and that it contradicts another one")
+            raise Violation("A10", f"{request} received both a result and a conflict error")
 
     def left_in_doubt(self, transaction: Transaction, request: ProgramRequest) -> None:
-        """A program was told nothing definite: whatever happens later is no surprise."""
+        """Record that a program got no definite reply, so the request may or may not have taken effect."""
         self.in_doubt.add((transaction, request))
 
     def _check_untouched(self, transaction: Transaction, request: ProgramRequest, res: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
-            raise Violation("I5", f"{res} was told of a transaction that had its proposal")
+            raise Violation("I5", f"a program received {res} although its transaction had a proposal")
         self.untouched.add((transaction, request))
 
     def _check_res(self, transaction: Transaction, res: Res) -> None:
         if res.status == commands.UNAVAILABLE:
             if res.code not in (commands.BUSY, commands.LIMIT_REACHED, NOT_ACTIVE):
-                raise Violation("I5", f"{res} has no code of its status")
+                raise Violation("I5", f"{res} has a code that is invalid for its status")
             return
         seq = None if res.receipt is None else res.receipt.seq
         result = Result(*res[:7])
@@ -140,27 +145,30 @@ class FacultyJournal(Journal):
         if res.receipt is not None:
             first = self.receipts.setdefault(res.receipt.seq, res.receipt)
             if res.receipt[:3] != first[:3] or not 1 <= res.receipt.copies <= 2:
-                raise Violation("I5", f"{res} has another receipt than {first}")
+                raise Violation("I5", f"{res} has an invalid receipt or one that differs from {first}")
 
     def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
-        """What this is the answer to: an ACK ends a hold, a contradicting SOL makes a conflict."""
+        """Return the command that a reply answers: the ACK, the conflicting SOL or the original SOL."""
         if transaction not in self.reserves:
-            raise Violation("I5", f"{answer} was told about a transaction {transaction} that nobody began")
+            raise Violation("I5", f"{answer} refers to transaction {transaction}, which was never started")
         if isinstance(answer, Result):
             if answer.code == commands.CONFLICT:
                 return self.submissions[transaction][-1]
             if answer.status == commands.ACCEPTED or answer.code == commands.REJECTED:
                 accept = answer.status == commands.ACCEPTED
                 if self.accepts.get(transaction) is not accept:
-                    raise Violation("I5", f"{answer} of {transaction}, whose faculty did not answer so")
+                    raise Violation("I5", f"{answer} of {transaction} does not match the faculty's ACK")
                 return Answer(transaction[1], transaction[0], accept)
         return self.reserves[transaction]
 
     # -- the log
 
     def check_log(self, log: EventLog) -> None:
-        """As Journal; then every receipt's epoch and hash, and that the request in the log is the one whose result
-        was told: none that was UNAVAILABLE, none that was a conflict (A10)."""
+        """Run the `Journal` checks, then check every receipt and every logged request (A10).
+
+        A receipt's epoch and hash must match the log. The logged request must be the one whose program got the result,
+        not one that was refused as UNAVAILABLE or as a conflict.
+        """
         super().check_log(log)
         for receipt in self.receipts.values():
             batch = log.batch_at(receipt.seq)
@@ -177,10 +185,10 @@ class FacultyJournal(Journal):
     def _check_request(self, transaction: Transaction, event: events.Reserved | events.Denied) -> None:
         in_log = event.asked_classrooms, event.asked_labs, event.partial
         for request in self.requests[transaction]:
-            stands = (request.classrooms, request.labs, request.partial) == in_log
-            if stands and (transaction, request) in self.untouched:
-                raise Violation("I5", f"{transaction} was told UNAVAILABLE, but {event} stands in the log")
-            if stands and (transaction, request) in self.conflicts:
-                raise Violation("A10", f"{request} was told it contradicts another one, but {event} stands in the log")
-            if not stands and self.stands.get(transaction) == request:
-                raise Violation("A10", f"{request} was told a result, but {event} stands in the log")
+            is_logged = (request.classrooms, request.labs, request.partial) == in_log
+            if is_logged and (transaction, request) in self.untouched:
+                raise Violation("I5", f"{transaction} received UNAVAILABLE, but {event} is in the log")
+            if is_logged and (transaction, request) in self.conflicts:
+                raise Violation("A10", f"{request} received a conflict error, but {event} is in the log")
+            if not is_logged and self.stands.get(transaction) == request:
+                raise Violation("A10", f"{request} received a result, but the log has a different request: {event}")

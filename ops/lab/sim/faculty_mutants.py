@@ -1,4 +1,4 @@
-"""Faculties, programs and a server's door with one rule broken (es.testing.mutants says how)."""
+"""Mutants of faculties, programs and the server frontend. See `es.testing.mutants` for how mutants are applied."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _retry_under_a_new_id(self: FacultyCore, now: Instant) -> list[Effect]:
     return _retry(self, now)
 
 
-def _guess(self: FacultyCore, transaction_id: str, why: str | None = None) -> Res:  # noqa: ARG001 - as in the method
+def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = None) -> Res:  # noqa: ARG001 - signature
     return Res(transaction_id, DENIED, NOT_ENOUGH_ROOMS, "no rooms were found in time")
 
 
@@ -45,7 +45,7 @@ def _follow_any_active(self: FacultyCore, now: Instant) -> list[Effect]:
     return effects
 
 
-def _forget_doubt(self: FacultyCore, transaction: Transaction) -> bool:  # noqa: ARG001 - likewise
+def _forget_doubt(self: FacultyCore, transaction: Transaction) -> bool:  # noqa: ARG001 - patched signature
     return transaction.attempts == transaction.refusals
 
 
@@ -57,22 +57,22 @@ def _push_to_the_oldest(
     self: FrontendCore[bytes],
     batch: Batch,
     seq: int,
-    request_id: str | bytes,  # noqa: ARG001 - likewise
+    request_id: str | bytes,  # noqa: ARG001 - patched signature
     faculty_id: int,
 ) -> None:
-    oldest = next((one for one in self._pushes if one[0] == faculty_id), None)
+    oldest = next((key for key in self._pushes if key[0] == faculty_id), None)
     if oldest is not None:
         _push_expiry(self, batch, seq, oldest[1], faculty_id)
 
 
-def _believe(self: Asking, res: Res) -> Res:  # noqa: ARG001 - likewise
+def _trust_refusal(self: Asking, res: Res) -> Res:  # noqa: ARG001 - patched signature
     return res
 
 
 def _copies_of_all(
     me: Member,
     seq: int,
-    required: Collection[Member],  # noqa: ARG001 - likewise
+    required: Collection[Member],  # noqa: ARG001 - patched signature
     acked: Mapping[Member, int],
 ) -> int:
     return 1 + sum(1 for member, acknowledged in acked.items() if member != me and acknowledged >= seq)
@@ -80,28 +80,29 @@ def _copies_of_all(
 
 FACULTY_MUTANTS: dict[str, Mutant] = {
     "new id at a retry": Mutant(
-        "A10", "a faculty that hears nothing asks under another transaction id",
+        "A10", "a faculty retries with a new transaction id",
         ((FacultyCore, "_retry", _retry_under_a_new_id),),
     ),
     "unknown told as denied": Mutant(
-        "A10", "a faculty that could not learn a result makes one up", ((FacultyCore, "_unknown", _guess),)
+        "A10", "a faculty reports DENIED when the result is unknown", ((FacultyCore, "_unknown", _invent_result),)
     ),
     "epoch of a beat ignored": Mutant(
-        "A6", "a faculty stays with any server that says it is active", ((FacultyCore, "_follow", _follow_any_active),)
+        "A6", "a faculty follows any active server, whatever its epoch", ((FacultyCore, "_follow", _follow_any_active),)
     ),
     "doubt forgotten": Mutant(
-        "A10", "what ended UNKNOWN may end UNAVAILABLE later", ((FacultyCore, "_is_untouched", _forget_doubt),)
+        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_is_untouched", _forget_doubt),)
     ),
     "programs saved last": Mutant(
-        "A21", "a request leaves before its program's number is durable",
+        "A21", "a request is sent before its program's id is durable",
         ((FacultyCore, "on_request", _save_programs_last),),
     ),
     "expiry pushed to the oldest": Mutant(
-        "A9", "an expiry is pushed for another hold of its faculty",
+        "A9", "an expiry is pushed for the wrong hold of a faculty",
         ((FrontendCore, "_push_expiry", _push_to_the_oldest),),
     ),
     "refusal of one attempt believed": Mutant(
-        "A3", "a program takes the UNAVAILABLE of a later attempt for all of them", ((Asking, "_in_doubt", _believe),)
+        "A3", "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
+        ((Asking, "_in_doubt", _trust_refusal),)
     ),
     "replaced disk counted": Mutant(
         "R1", "a receipt counts the copy of a disk that was replaced", ((leading_module, "copies", _copies_of_all),)

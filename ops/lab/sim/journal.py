@@ -1,4 +1,4 @@
-"""What clients of the rooms application were told, held against itself and in the end against the log."""
+"""Record the replies to simulated rooms clients, and check them against each other and against the log."""
 
 from __future__ import annotations
 
@@ -27,15 +27,17 @@ ENDINGS = {
     (commands.ACCEPTED, None): "Confirmed",
     **{result: event for result, event in EVENTS_OF_ENDINGS.items() if event != "Released"},
 }
-"""Which event stands in the log for which result."""
+"""The event type that the log must contain for each (status, code) of a result."""
 
 FORGOTTEN = {commands.TERM_CLOSED, commands.UNKNOWN_TRANSACTION}
-"""What may be said of a transaction once its term is being closed, and not before."""
+"""Result codes that are allowed only once the transaction's term is being closed."""
 
 
 class Journal:
-    """Every transaction by (faculty id, transaction id). Raises Violation as soon as an answer contradicts
-    an earlier one (I5), or an order in real time (I6)."""
+    """The requests and replies of every transaction, keyed by (faculty id, transaction id).
+
+    Raises `Violation` as soon as a reply contradicts an earlier one (I5) or the real-time order of requests (I6).
+    """
 
     def __init__(self) -> None:
         self.checker: Checker
@@ -44,33 +46,33 @@ class Journal:
         self.results: dict[Transaction, tuple[Result, int | None]] = {}
         self.released: dict[Transaction, int | None] = {}
         self.acts: dict[str, tuple[Done, int]] = {}
-        """What operators had done to terms, by transaction id."""
+        """Replies to operator commands on terms, with their sequence numbers, by transaction id."""
         self.closing: set[str] = set()
         self._closed: dict[str, tuple[TermResult, int | None]] = {}
         self._opened: dict[str, bool] = {}
         self._floors: dict[tuple[type[Any], Transaction], int] = {}
 
     def asked(self, command: commands.Command) -> None:
-        """A client is about to send this for the first time."""
+        """Record a command that a client is about to send for the first time."""
         if isinstance(command, CloseTerm):
             self.closing.add(command.term)
             known = (*self.proposals, *self.results)
-            self._opened[command.term] = any(self.reserves[one].term == command.term for one in known)
+            self._opened[command.term] = any(self.reserves[key].term == command.term for key in known)
         elif isinstance(command, Reserve | Answer | Release):
             transaction = _transaction(command)
             self._floors.setdefault((type(command), transaction), self.checker.acknowledged_seq)
             if isinstance(command, Reserve):
                 self.reserves.setdefault(transaction, command)
 
-    # -- answers
+    # -- replies
 
     def check(self, command: commands.Command, answer: Any, seq: int | None) -> None:
-        """Hold one answer against all others."""
+        """Check a reply against all earlier replies."""
         if isinstance(command, CloseTerm):
             self._check_closing(command, answer, seq)
             return
         if isinstance(command, OpenTerm | Correct):
-            self._check_act(command, answer, seq)
+            self._check_operator_command(command, answer, seq)
             return
         assert isinstance(command, Reserve | Answer | Release)
         transaction = _transaction(command)
@@ -93,14 +95,14 @@ class Journal:
         else:
             self._check_result(command, transaction, answer, seq)
 
-    def _check_act(self, command: OpenTerm | Correct, answer: Any, seq: int | None) -> None:
-        """Done once, whoever is asked again. A refusal may be an attempt's that was decided before."""
+    def _check_operator_command(self, command: OpenTerm | Correct, answer: Any, seq: int | None) -> None:
+        """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
         if isinstance(answer, Done) and seq is not None:
             first = self.acts.setdefault(command.transaction_id, (answer, seq))
             _expect((answer, seq) == first, command, (answer, seq), first)
 
     def _check_closing(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
-        """Closed for good and once, unless nobody had been given anything in it when that was asked for."""
+        """Check that a term is closed exactly once. UNKNOWN_TERM is valid only if the term was unused when asked."""
         assert isinstance(answer, TermResult)
         if answer.status == commands.ACCEPTED:
             first = self._closed.setdefault(command.term, (answer, seq))
@@ -109,17 +111,18 @@ class Journal:
         _expect(unknown or answer.status == commands.ACCEPTED, command, answer)
 
     def _check_proposal(self, command: Any, transaction: Transaction, proposal: Proposal, seq: int | None) -> None:
-        """A repetition names the same rooms; its deadline may only have moved away."""
+        """Check that a repeated proposal has the same rooms and sequence number. Its deadline may have been extended.
+        """
         self._check_seq(command, transaction, seq)
         first, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
         _expect((proposal[:4], seq) == (first[:4], first_seq), command, proposal, first)
 
     def _check_result(self, command: Any, transaction: Transaction, result: Any, seq: int | None) -> None:
-        """One result for ever, made of the proposal's rooms."""
+        """Check that a transaction always gets the same result, with the rooms of its proposal."""
         _expect(isinstance(result, Result) and (result.status, result.code) in ENDINGS, command, result)
         if ENDINGS[result.status, result.code] in ("Confirmed", "Rejected") and isinstance(command, Answer):
             self._check_seq(command, transaction, seq)
-        result = result._replace(now=None)  # what was got stays; what there is now may change
+        result = result._replace(now=None)  # the original allocation is fixed, but the current one may change
         first = self.results.setdefault(transaction, (result, seq))
         _expect((result, seq) == first, command, (result, seq), first)
         if result.status == commands.ACCEPTED and transaction in self.proposals:
@@ -127,13 +130,13 @@ class Journal:
             _expect(result[4:7] == proposal[1:4], command, result, proposal)
 
     def _check_seq(self, command: Any, transaction: Transaction, seq: int | None) -> None:
-        """If one request ended before another began, their sequence numbers are in that order."""
+        """Check that the reply's sequence number is above all those acknowledged before the command was sent."""
         _expect(seq is not None and seq > self._floors[type(command), transaction], command, f"seq {seq}")
 
     # -- the log
 
     def check_log(self, log: EventLog) -> None:
-        """I9 by the domain's own checker, then every receipt, then every hold's length in real time."""
+        """Check the log with the rooms checker (I9), then check all receipts and the duration of all holds."""
         observed = [
             Observation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
             for (faculty_id, transaction_id), (result, seq) in self.results.items()
@@ -145,29 +148,31 @@ class Journal:
         self._check_holds(log)
 
     def _check_receipts(self, log: EventLog) -> None:
-        """I5: what was told stands in the log, as the event that was named."""
-        told = {seq: ("Reserved", transaction) for transaction, (_, seq) in self.proposals.items()}
-        told |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
+        """Check that each reply's sequence number points to the matching event in the log (I5)."""
+        reported = {seq: ("Reserved", transaction) for transaction, (_, seq) in self.proposals.items()}
+        reported |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
         for transaction, (result, seq) in self.results.items():
-            told[seq] = (ENDINGS[result.status, result.code], transaction)
+            reported[seq] = (ENDINGS[result.status, result.code], transaction)
         acts = {seq: transaction_id for transaction_id, (_, seq) in self.acts.items()}
         for batch in log.batches():
             for entry in batch.entries:
                 if (act := acts.pop(batch.first_seq + entry.offset, entry.request_id)) != entry.request_id:
-                    raise Violation("I5", f"a client was told of {act!r}, the log has {entry.request_id!r} there")
-                expected = told.pop(batch.first_seq + entry.offset, None)
+                    raise Violation("I5", f"a reply referred to {act!r}, but the log has {entry.request_id!r} there")
+                expected = reported.pop(batch.first_seq + entry.offset, None)
                 if expected is None:
                     continue
                 found = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
                 if found != expected:
-                    raise Violation("I5", f"a client was told {expected}, the log has {found} there")
-        if told or acts:
-            raise Violation("I5", f"clients were told of events that are not in the log: {told or acts}")
+                    raise Violation("I5", f"a reply referred to {expected}, but the log has {found} there")
+        if reported or acts:
+            raise Violation("I5", f"replies referred to events that are not in the log: {reported or acts}")
 
     def _check_holds(self, log: EventLog) -> None:
-        """A9 by a clock of its own: a hold that expired had lasted `hold_ms` in real time. It began no earlier than
-        the clock was read that the batch before its own was sealed by, and was over at the reading that sealed the
-        batch that says so."""
+        """Check that every expired hold lasted at least `hold_ms` in real time (A9).
+
+        A hold starts no earlier than the clock reading that sealed the batch before its own, and ends at the reading
+        that sealed the batch with its expiry.
+        """
         held: dict[tuple[int, str | bytes], tuple[int, int]] = {}
         before_us = 0
         for batch in log.batches():
@@ -190,6 +195,6 @@ def _transaction(command: Reserve | Answer | Release) -> Transaction:
     return command.faculty_id, command.transaction_id
 
 
-def _expect(holds: bool, command: Any, *told: Any) -> None:
-    if not holds:
-        raise Violation("I5", f"{command} was answered {' after '.join(map(str, told))}")
+def _expect(condition: bool, command: Any, *replies: Any) -> None:
+    if not condition:
+        raise Violation("I5", f"{command} got an unexpected reply: {' after '.join(map(str, replies))}")

@@ -1,4 +1,4 @@
-"""Where the suite finds each mutant: by which directed schedules, and at the first of which seeds."""
+"""Find the directed schedules and the first seed that detect each mutant."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from ops.lab.sim.suite import Failure, Schedule, Tally, chunks, run_directed, ru
 
 
 class MutantResult(NamedTuple):
-    """What found a mutant: the directed schedules that failed, and the first seed that did (None: none of those
-    that were tried)."""
+    """How a mutant was detected: the directed schedules that failed, and the first seeded failure, if any."""
 
     mutant: str
     directed: tuple[Failure, ...]
@@ -20,18 +19,18 @@ class MutantResult(NamedTuple):
 
     @property
     def survives(self) -> bool:
-        """Nothing found it: the suite has a hole."""
+        """Whether no schedule detected the mutant, which indicates a gap in the suite."""
         return not self.directed and self.seeded is None
 
     def row(self) -> dict[str, Any]:
-        """For a table or JSON. `invariant` is what was violated at the seed, or else in the first directed schedule."""
+        """Return a table or JSON row. `invariant` comes from the seeded failure, or else the first directed one."""
         failures = [failure for failure in (self.seeded, *self.directed) if failure is not None]
-        at = self.seeded.where if self.seeded is not None else None
+        schedule = self.seeded.where if self.seeded is not None else None
         return {
             "mutant": self.mutant,
             "rule": MUTANTS[self.mutant].rule,
-            "load": at.load if isinstance(at, Schedule) else None,
-            "seed": at.seed if isinstance(at, Schedule) else None,
+            "load": schedule.load if isinstance(schedule, Schedule) else None,
+            "seed": schedule.seed if isinstance(schedule, Schedule) else None,
             "invariant": failures[0].invariant if failures else None,
             "directed": [str(failure.where) for failure in self.directed],
         }
@@ -40,14 +39,17 @@ class MutantResult(NamedTuple):
 def search(
     pool: Pool, names: Sequence[str], loads: Sequence[str], seeds: range, tell: Callable[[int], None]
 ) -> list[MutantResult]:
-    """Every mutant under the settings of a long run, each until it is found; `tell` hears how many are."""
+    """Run each mutant until a seed detects it, then run the directed schedules against it.
+
+    `tell` is called with the number of mutants that seeds have detected so far.
+    """
     seeded: dict[str, Failure] = {}
 
-    def wanted() -> Iterator[tuple[str, list[Schedule]]]:
+    def tasks() -> Iterator[tuple[str, list[Schedule]]]:
         for chunk in chunks(loads, seeds):
             yield from ((name, chunk) for name in names if name not in seeded)
 
-    for name, tally in pool.in_order(_run, wanted()):
+    for name, tally in pool.in_order(_run, tasks()):
         if tally.failure is not None and name not in seeded:
             seeded[name] = tally.failure
             tell(len(seeded))

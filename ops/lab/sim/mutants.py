@@ -1,4 +1,4 @@
-"""The rooms application with one rule broken (es.testing.mutants says how), and all mutants by name."""
+"""Mutants of the rooms application, and the registry of all mutants. See `es.testing.mutants`."""
 
 from __future__ import annotations
 
@@ -37,13 +37,13 @@ def _expire_silently(self: Leading, batch: BatchBuilder) -> None:
             machine.evolve(event, fold.seq, batch.ts_us)
 
 
-def _decide_afresh(self: Rooms, command: Any, now_us: int) -> Decision:
+def _decide_again(self: Rooms, command: Any, now_us: int) -> Decision:
     if isinstance(command, Reserve) and command.term not in self.inventory.closed_terms:
         return decide._propose(self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us)
     return _decide(self, command, now_us)
 
 
-def _wall_ts(self: LogClock, now: Instant) -> int:  # noqa: ARG001 - it takes a method's place
+def _wall_ts(self: LogClock, now: Instant) -> int:  # noqa: ARG001 - patched signature
     return now.wall_us
 
 
@@ -64,26 +64,26 @@ def _first_parts_of(
 def _check_nothing(
     state: Inventory, term: Term, trial: corrections.FreeRooms, position: int, free: int, hours: Hours
 ) -> None:
-    """Whatever is wanted is free."""
+    """Treat every room as free."""
 
 
-def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - it takes a method's place
+def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     return self.rooms
 
 
-def _leave_at_every_hour(self: Timetable, rooms: int, hours: Hours) -> int:  # noqa: ARG001 - it takes a method's place
+def _leave_at_every_hour(self: Timetable, rooms: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     for by_slot in self._taken.values():
         by_slot.update({slot: taken & ~rooms for slot, taken in by_slot.items()})
     self.rooms &= ~rooms
     return rooms
 
 
-def _free_or_shared(self: corrections.FreeRooms, hours: Hours) -> int:  # noqa: ARG001 - it takes a method's place
+def _free_or_shared(self: corrections.FreeRooms, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     return self.free | self.timetable.rooms
 
 
-def _know_nothing(self: Inventory, actor: str, request_id: str | bytes) -> None:
-    """Answers as if nothing had been asked before."""
+def _forget_results(self: Inventory, actor: str, request_id: str | bytes) -> None:
+    """Never find an earlier result for a request."""
 
 
 def _remember_newest(self: Inventory, event: Event, act: Act) -> None:
@@ -93,7 +93,7 @@ def _remember_newest(self: Inventory, event: Event, act: Act) -> None:
 
 
 def _extend_nothing(self: Holds, by_us: int) -> None:
-    """Deadlines stay."""
+    """Leave the deadlines unchanged."""
 
 
 def _repeat_without_compare(state: Inventory, command: Reserve, kept: Outcome) -> Decision:
@@ -104,9 +104,9 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
         "A9", "a hold ends on the primary without an event", ((Leading, "_expire", _expire_silently),)
     ),
-    "no duplicate table": Mutant("A10", "a repetition is decided afresh", ((Rooms, "decide", _decide_afresh),)),
+    "no duplicate table": Mutant("A10", "a retry is decided again", ((Rooms, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(
-        "A10", "another request under a known id gets the first one's result",
+        "A10", "a different request with a known id gets the original request's result",
         ((decide, "_repeat_finished", _repeat_without_compare),),
     ),
     "mobile lab counted twice": Mutant(
@@ -114,33 +114,33 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
         ((inventory, "rooms_of", _rooms_without_mobile),),
     ),
     "part of a joined room granted": Mutant(
-        "A14", "who has a joined room has but one of its parts", ((inventory, "rooms_of", _first_parts_of),)
+        "A14", "allocating a joined room takes only one of its parts", ((inventory, "rooms_of", _first_parts_of),)
     ),
     "taken room closed": Mutant(
-        "A14", "a correction closes and gives away what is somebody's", ((corrections, "_check_free", _check_nothing),)
+        "A14", "a correction closes or assigns an occupied room", ((corrections, "_check_free", _check_nothing),)
     ),
     "taken hours not looked at": Mutant(
         "A14", "a shared room is free at every hour", ((Timetable, "free_at", _every_shared_room),)
     ),
     "shared room freed for all": Mutant(
-        "A14", "who gives a shared room back gives back the hours of others, too",
+        "A14", "releasing a shared room also releases other programs' meeting times",
         ((Timetable, "leave", _leave_at_every_hour),),
     ),
     "moved at whatever hour": Mutant(
-        "A14", "a correction gives a shared room to somebody at the hours of another one",
+        "A14", "a correction assigns a shared room at times when it is occupied",
         ((corrections.FreeRooms, "free_at", _free_or_shared),),
     ),
     "repeated change done twice": Mutant(
         "A10", "a correction that is sent again is carried out again",
-        ((Inventory, "act", _know_nothing), (Inventory, "_remember", _remember_newest)),
+        ((Inventory, "act", _forget_results), (Inventory, "_remember", _remember_newest)),
     ),
-    "deadline by wall clock": Mutant("R13", "the log's time is the wall clock's", ((LogClock, "ts_us", _wall_ts),)),
+    "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_ts),)),
     "deadlines not extended": Mutant(
-        "R13", "holds run on while nobody serves", ((Holds, "extend", _extend_nothing),)
+        "R13", "holds expire during an outage", ((Holds, "extend", _extend_nothing),)
     ),
 }  # fmt: skip
 
 MUTANTS: dict[str, Mutant] = (
     kernel.MUTANTS | CHAIN_MUTANTS | SILENCE_MUTANTS | LEAVING_MUTANTS | ROOMS_MUTANTS | FACULTY_MUTANTS
 )
-"""Every mutant by name."""
+"""All mutants, by name."""

@@ -1,4 +1,4 @@
-"""Work spread over processes, its results in order, never more under way than the processes can keep up with."""
+"""A process pool that returns results in order and bounds the number of queued tasks."""
 
 from __future__ import annotations
 
@@ -15,40 +15,40 @@ from typing import Any, TypeVar
 from nodes.process.parent import die_with_parent
 
 TASKS_PER_PROCESS = 3
-"""One that runs, and two behind it while the oldest result is waited for."""
+"""Tasks submitted per process: one running, and two queued while the caller waits for the oldest result."""
 
 TOLD_TO_END = (signal.SIGINT, signal.SIGTERM)
 
 _fork = get_context("fork")
-"""Whatever way Python starts processes by itself: a server of forks would be the parent that a worker ends with."""
+"""Always fork directly. With a fork server, workers would be tied to that server's lifetime instead of ours."""
 
 Result = TypeVar("Result")
 
 
 class Pool:
-    """`jobs` processes, or this one if there is to be only one."""
+    """Run tasks in `jobs` worker processes, or in this process if `executor` is None."""
 
     def __init__(self, executor: ProcessPoolExecutor | None, jobs: int) -> None:
         self._executor = executor
-        self._under_way_max = TASKS_PER_PROCESS * jobs
+        self._in_flight_max = TASKS_PER_PROCESS * jobs
 
     def in_order(self, call: Callable[..., Result], tasks: Iterable[tuple[Any, ...]]) -> Iterator[Result]:
-        """`call(*task)` for one task after another. Tasks are taken only as there is room for them."""
+        """Yield `call(*task)` for each task, in order. `tasks` is consumed only as capacity becomes available."""
         if self._executor is None:
             yield from (call(*task) for task in tasks)
             return
-        under_way: deque[Future[Result]] = deque()
+        in_flight: deque[Future[Result]] = deque()
         for task in tasks:
-            under_way.append(self._executor.submit(call, *task))
-            if len(under_way) >= self._under_way_max:
-                yield under_way.popleft().result()
-        while under_way:
-            yield under_way.popleft().result()
+            in_flight.append(self._executor.submit(call, *task))
+            if len(in_flight) >= self._in_flight_max:
+                yield in_flight.popleft().result()
+        while in_flight:
+            yield in_flight.popleft().result()
 
 
 @contextmanager
 def open_pool(jobs: int) -> Iterator[Pool]:
-    """A pool for as long as the block lasts; what is still waiting when it ends is dropped."""
+    """Open a pool for the duration of the block. Tasks still queued at its end are cancelled."""
     if jobs == 1:
         yield Pool(None, 1)
         return
@@ -67,17 +67,19 @@ def open_pool(jobs: int) -> Iterator[Pool]:
 
 
 def _start(executor: ProcessPoolExecutor) -> None:
-    """Start all of its processes, and hear of Ctrl-C and SIGTERM only then: an executor that is interrupted while it
-    starts them waits for ever, or leaves one behind."""
+    """Start all workers with SIGINT and SIGTERM blocked.
+
+    An executor that is interrupted while starting workers can hang or leave a worker behind.
+    """
     before = signal.pthread_sigmask(signal.SIG_BLOCK, TOLD_TO_END)
     try:
-        executor.submit(os.getpid)  # the first task starts them, as they are forked
+        executor.submit(os.getpid)  # with fork, the first task starts all workers
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 def _prepare(parent: int) -> None:
-    """A worker ends with its pool, however that ends, and not by Ctrl-C; it collects only what its schedules make."""
+    """Set up a worker: ignore Ctrl-C, exit with the parent, and exclude inherited objects from garbage collection."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, TOLD_TO_END)

@@ -1,4 +1,4 @@
-"""A progress bar for people: on stderr, and only if that is a terminal."""
+"""A progress bar on stderr, shown only if stderr is a terminal."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from contextlib import contextmanager
 
 @contextmanager
 def progress(what: str, total: int) -> Iterator[Callable[[int], None]]:
-    """A bar for as long as the block lasts; it is moved by telling it how much is done."""
+    """Show a progress bar during the block, and yield a function that sets the completed count."""
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
-    # It draws when told, not in a thread of its own: worker processes are forked while it stands.
+    # No refresh thread, because worker processes are forked while the bar is shown.
     bar = Progress(
         *columns, console=Console(stderr=True), transient=True, auto_refresh=False, disable=not sys.stderr.isatty()
     )

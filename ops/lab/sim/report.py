@@ -1,4 +1,4 @@
-"""What a run of the simulator is reported as: text for people, an Outcome in JSON for programs."""
+"""Print simulator results as text or as a JSON `Outcome`."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def show_run(
     tally: Tally, failure: Failure | None, shrunk: Shrunk | None, mutant: str | None, jobs: int, seconds: float,
     output: str,
 ) -> None:  # fmt: skip
-    """A run of the suite: what it met, and what broke."""
+    """Print the statistics and coverage of a run, and its failure if there was one."""
     runs = tally.schedules + (shrunk is not None)
     details = {
         "commit": revision(),
@@ -38,19 +38,19 @@ def show_run(
         "counts": {**tally.coverage.counts(), "events": dict(sorted(tally.counts.items()))},
     }
     if shrunk is not None:
-        details |= {"shrunk": _figures(shrunk), "trace": shrunk.after.trace}
+        details |= {"shrunk": _shrink_summary(shrunk), "trace": shrunk.after.trace}
         failure = shrunk.after.failure
     if output == JSON:
         _show_json(runs, failure, mutant, seconds, details)
         return
     click.echo(f"{runs} schedules in {seconds:.1f} s ({details['schedules_per_s']}/s), commit {details['commit']}")
     if tally.schedules:
-        _show_met(tally)
+        _show_coverage(tally)
     _show_failure(failure, shrunk, mutant)
 
 
 def show_traced(runs: int, failure: Failure | None, mutant: str | None, seconds: float, output: str) -> None:
-    """Schedules whose traces have been shown already."""
+    """Print the outcome of schedules whose traces were already printed."""
     if output == JSON:
         _show_json(runs, failure, mutant, seconds, {"commit": revision()})
     else:
@@ -58,9 +58,9 @@ def show_traced(runs: int, failure: Failure | None, mutant: str | None, seconds:
 
 
 def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, output: str) -> None:
-    """What finds each mutant; those that survive are the failures."""
-    rows = [one.row() for one in found]
-    survivors = [one.mutant for one in found if one.survives]
+    """Print how each mutant was detected, and report the surviving mutants as failures."""
+    rows = [result.row() for result in found]
+    survivors = [result.mutant for result in found if result.survives]
     if output == JSON:
         failures = tuple(
             outcome.Failure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
@@ -70,7 +70,7 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
         outcome.show(Outcome("mutants", len(rows), failures, round(seconds, 1), details), output)
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
-    by_seed = sum(one.seeded is not None for one in found)
+    by_seed = sum(result.seeded is not None for result in found)
     click.echo(
         f"{len(found) - len(survivors)} of {len(found)} mutants found, {by_seed} of them by {seeds} seeds, "
         f"in {seconds:.1f} s, commit {revision()}"
@@ -86,7 +86,7 @@ def _show_json(
     outcome.show(Outcome(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
-def _figures(shrunk: Shrunk) -> dict[str, Any]:
+def _shrink_summary(shrunk: Shrunk) -> dict[str, Any]:
     before, after = shrunk.before, shrunk.after
     return {
         "from_faults": len(before.struck),
@@ -96,16 +96,16 @@ def _figures(shrunk: Shrunk) -> dict[str, Any]:
     }
 
 
-def _show_met(tally: Tally) -> None:
-    """Figures; the blind spots by name, unless there was hardly anything to meet them."""
+def _show_coverage(tally: Tally) -> None:
+    """Print counts and coverage. List what never occurred only if the run had more schedules than there are loads."""
     click.echo(f"{tally.commands} commands before healing, {tally.faults} faults")
     for name in COUNTS_SHOWN:
         click.echo(f"  {tally.counts[name]:>10} {name}")
     click.echo(tally.coverage.figures())
-    for what, names in tally.coverage.never_met().items():
+    for group, names in tally.coverage.never_met().items():
         if names and tally.schedules > len(LOADS):
             listed = click.wrap_text("; ".join(names), width=120, initial_indent="  ", subsequent_indent="  ")
-            click.echo(f"{what} never met:\n{listed}")
+            click.echo(f"{group} never covered:\n{listed}")
 
 
 def _show_failure(failure: Failure | None, shrunk: Shrunk | None, mutant: str | None) -> None:
@@ -116,7 +116,7 @@ def _show_failure(failure: Failure | None, shrunk: Shrunk | None, mutant: str | 
     if shrunk is not None:
         before = shrunk.before
         assert before.failure is not None
-        click.echo(f"replay as it was met ({len(before.struck)} faults): {before.failure.replay(mutant)}")
+        click.echo(f"replay the original failure ({len(before.struck)} faults): {before.failure.replay(mutant)}")
         click.echo(f"shrunk to {len(shrunk.after.struck)} faults in {shrunk.runs} runs:")
         click.echo("\n".join(shrunk.after.trace))
     elif isinstance(failure.where, str):

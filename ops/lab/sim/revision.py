@@ -1,4 +1,4 @@
-"""Which code a schedule ran: seeds mean the same schedule only with the same code."""
+"""Identify the code version, because a seed reproduces a schedule only with the same code."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ CHECKOUT = Path(__file__).parents[3]
 
 
 def revision() -> str:
-    """The commit of this checkout, `+changes` behind it if files differ; the package's version if it is installed."""
+    """Return the checkout's commit, with `+changes` if it is modified, or else the installed package's version."""
     if (CHECKOUT / ".git").exists():
         try:
             commit = _git("rev-parse", "--short=12", "HEAD")
             return f"{commit}+changes" if _git("status", "--porcelain") else commit
         except (OSError, subprocess.SubprocessError):
-            pass  # no git here, or not for us: the version is what can be said
+            pass  # git is missing or cannot read the checkout: fall back to the package version
     return version("aulario")
 
 

@@ -1,5 +1,8 @@
-"""Faculties under the simulator: each carries one transaction at a time through its steps, repeats itself, turns
-to the other node, contradicts itself, and holds every answer it ever gets against the first one."""
+"""Simulated rooms workload whose clients send commands directly to the replicas.
+
+Each client runs one transaction at a time, retries on the other node, and also sends duplicate and conflicting
+requests. Every reply is checked against the earlier ones.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ TERM_US = (600_000, 1_500_000)
 
 @dataclass(slots=True)
 class Client:
-    """`command` is the one that waits for its answer, `plan` what will be said to a proposal."""
+    """State of one client. `command` is the outstanding command; `plan` is how it will answer a proposal."""
 
     name: int
     faculty_id: int
@@ -38,7 +41,7 @@ class Client:
 
 
 class RoomsLoad:
-    """`CLIENTS` clients of faculties, and one registrar that closes a term now and then."""
+    """A workload of `CLIENTS` faculty clients and one registrar that periodically closes a term."""
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"rooms {seed}")
@@ -52,10 +55,10 @@ class RoomsLoad:
         self.journal = Journal()
         self.cluster: Cluster
 
-    # -- what the cluster calls
+    # -- Load interface
 
     def start(self, cluster: Cluster) -> None:
-        """Every client begins at a moment of its own."""
+        """Start each client and the registrar after a random delay."""
         self.cluster = cluster
         self.journal.checker = cluster.checker
         for client in self.clients:
@@ -63,16 +66,16 @@ class RoomsLoad:
         cluster.after(self.random.randint(*TERM_US), self._close_term)
 
     def stop(self) -> None:
-        """Finish the transactions under way, begin none."""
+        """Stop starting transactions, but finish those in progress."""
         self.stopped = True
 
     def idle(self) -> bool:
-        """True when no client waits and nothing is held."""
+        """Return whether no client is waiting and no rooms are on hold."""
         busy = any(client.command is not None for client in (*self.clients, self.registrar))
         return not busy and nothing_held(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Check an answer to any attempt, however old; go on if it is the one waited for."""
+        """Check a reply to any attempt, and advance the client if it answers the outstanding command."""
         if isinstance(answer, Refusal):
             return
         name, number, command = waiter
@@ -80,10 +83,10 @@ class RoomsLoad:
         client = self.registrar if name == CLIENTS else self.clients[name]
         if client.number == number and client.command is not None and getattr(answer, "code", "") != commands.BUSY:
             client.target = node
-            self._go_on(client, client.command, answer)
+            self._advance(client, client.command, answer)
 
     def check(self, cluster: Cluster) -> None:
-        """I5, I9: the log alone, and against it everything the clients were told."""
+        """Check the log, and every reply that clients received against it (I5, I9)."""
         self.journal.check_log(cluster.nodes["a"].log)
 
     # -- steps of a transaction
@@ -118,13 +121,13 @@ class RoomsLoad:
             client.target = "b" if client.target == "a" else "a"
             self._send(client)
 
-    def _go_on(self, client: Client, command: commands.Command, answer: Any) -> None:
-        """The next step, if there is one."""
+    def _advance(self, client: Client, command: commands.Command, answer: Any) -> None:
+        """Send the transaction's next command, or schedule a new transaction."""
         if isinstance(answer, Proposal) and client.plan == "never":
-            return  # asked again by `_repeat` until the hold has expired
+            return  # `_repeat` keeps retrying until the hold expires
         client.command = None
         if isinstance(command, CloseTerm):
-            if answer.code == commands.UNKNOWN_TERM:  # a request under way may open it yet: use and close it later
+            if answer.code == commands.UNKNOWN_TERM:  # an in-flight request may still open it: close it later
                 self.terms.insert(0, command.term)
             return
         step = self._next_step(client, command, answer)
@@ -147,7 +150,7 @@ class RoomsLoad:
         return None
 
     def _repetition(self, transaction_id: str, faculty_id: int) -> commands.Command:
-        """Something about a transaction that has ended: the same again, another request, another answer."""
+        """Return a follow-up to a finished transaction: a duplicate request, a conflicting one or a late answer."""
         first = self.journal.reserves[faculty_id, transaction_id]
         kind = self.random.randrange(3)
         if kind == 0:

@@ -1,4 +1,4 @@
-"""A failing schedule made small enough to read: ever fewer faults, as long as the same invariant breaks."""
+"""Shrink a failing schedule by removing faults for as long as it violates the same invariant."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from ops.lab.sim.suite import Failure, Schedule, run_schedule
 RUNS_MAX = 2_000
 SECONDS_MAX = 60.0
 DRAWS = 16
-"""A schedule without a fault is another one from there on: its messages get so many chances to meet again."""
+"""Message timings to try per candidate. Removing a fault changes all later timing, which can hide the failure."""
 
 
 class Seen(NamedTuple):
-    """One schedule: what broke, if anything; its trace and the numbers of the faults that struck until then."""
+    """The outcome of a traced schedule: its failure, if any, its trace and the numbers of the injected faults."""
 
     schedule: Schedule
     failure: Failure | None
@@ -27,12 +27,12 @@ class Seen(NamedTuple):
 
     @property
     def size(self) -> tuple[int, int]:
-        """Smaller is easier to read: faults that struck, then rates that are not calm."""
+        """The value that shrinking minimizes: (number of injected faults, number of nonzero fault rates)."""
         return len(self.struck), len(_rates(self.schedule))
 
 
 class Shrunk(NamedTuple):
-    """A failure as it was met and as it became, and how many schedules that took."""
+    """A failure before and after shrinking, and the number of schedules that were run to shrink it."""
 
     before: Seen
     after: Seen
@@ -40,14 +40,14 @@ class Shrunk(NamedTuple):
 
 
 def watch(schedule: Schedule, mutant: str | None) -> Seen:
-    """Run a schedule and tell everything; a trace ends with what is violated."""
+    """Run a schedule with tracing. If it fails, the last trace line is the violation."""
     trace: list[str] = []
     struck: list[int] = []
     failure: Failure | None = None
     with applied(MUTANTS[mutant] if mutant else None):
         try:
             run_schedule(schedule, trace, struck)
-        except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
+        except Exception as error:  # noqa: BLE001 - any exception is a finding
             failure = Failure.of(schedule, error)
             trace.append(f"VIOLATION {failure.sentence}")
     return Seen(schedule, failure, tuple(trace), tuple(struck))
@@ -56,12 +56,15 @@ def watch(schedule: Schedule, mutant: str | None) -> Seen:
 def shrink(
     schedule: Schedule, mutant: str | None, runs_max: int = RUNS_MAX, seconds_max: float = SECONDS_MAX
 ) -> Shrunk:
-    """The same invariant broken with as few faults as greed finds (after ddmin: halves, quarters … single ones; Zeller
-    and Hildebrandt, TSE 2002), within both bounds. Raises ValueError if nothing fails there."""
+    """Greedily find a schedule with fewer faults that violates the same invariant.
+
+    Like ddmin (Zeller and Hildebrandt, TSE 2002), remove halves, then quarters, down to single faults. Stop after
+    `runs_max` runs or `seconds_max` seconds. Raise `ValueError` if the schedule does not fail.
+    """
     before = watch(schedule, mutant)
     if before.failure is None:
-        raise ValueError(f"nothing fails at {schedule}")
-    search = _Search(before, before.failure.invariant, mutant, runs_max, time.monotonic() + seconds_max)
+        raise ValueError(f"cannot shrink {schedule}: it does not fail")
+    search = _ShrinkSearch(before, before.failure.invariant, mutant, runs_max, time.monotonic() + seconds_max)
     search.calm()
     search.leave_out()
     search.calm()
@@ -69,13 +72,13 @@ def shrink(
 
 
 def _rates(schedule: Schedule) -> list[str]:
-    """The rates that are not zero in it."""
+    """Return the names of the schedule's nonzero fault rates."""
     profile = FaultProfile.drawn(schedule.seed).calmed(schedule.calm)
     return [rate for rate in RATES if getattr(profile, rate) > 0]
 
 
-class _Search:
-    """`best` is the smallest schedule so far that breaks the invariant."""
+class _ShrinkSearch:
+    """State of a shrinking search. `best` is the smallest failing schedule found so far."""
 
     def __init__(self, before: Seen, invariant: str, mutant: str | None, runs_max: int, until_s: float) -> None:
         self.best = before
@@ -86,7 +89,7 @@ class _Search:
         self._until_s = until_s
 
     def calm(self) -> None:
-        """All rates at once, or else one by one."""
+        """Try to set all fault rates to zero at once, or else one at a time."""
         rates = _rates(self.best.schedule)
         if not self._calm(rates):
             for rate in rates:
@@ -97,7 +100,7 @@ class _Search:
         return bool(rates) and self._try_draws(schedule._replace(calm=schedule.calm.union(rates)))
 
     def leave_out(self) -> None:
-        """Neighbouring faults: all, then ever fewer at a time, until every single one is needed."""
+        """Remove runs of consecutive faults, halving their length, until every remaining fault is needed."""
         length = len(self.best.struck)
         while length:
             left_out = self._leave_out(length)
@@ -106,13 +109,13 @@ class _Search:
             length = max(1, length // 2)
 
     def _leave_out(self, length: int) -> bool:
-        at, left_out = 0, False
-        while at < len(self.best.struck):
-            schedule, faults = self.best.schedule, self.best.struck[at : at + length]
+        index, left_out = 0, False
+        while index < len(self.best.struck):
+            schedule, faults = self.best.schedule, self.best.struck[index : index + length]
             if self._try_draws(schedule._replace(without=schedule.without.union(faults))):
                 left_out = True
             else:
-                at += length
+                index += length
         return left_out
 
     def _try_draws(self, schedule: Schedule) -> bool:
@@ -123,9 +126,9 @@ class _Search:
         if self.runs >= self._runs_max or time.monotonic() >= self._until_s:
             return False
         self.runs += 1
-        seen = watch(schedule, self._mutant)
-        same = seen.failure is not None and seen.failure.invariant == self._invariant
-        if not same or seen.size >= self.best.size:
+        candidate = watch(schedule, self._mutant)
+        same = candidate.failure is not None and candidate.failure.invariant == self._invariant
+        if not same or candidate.size >= self.best.size:
             return False
-        self.best = seen
+        self.best = candidate
         return True

@@ -1,4 +1,4 @@
-"""The rooms application as schedules run it: so small that everything runs out."""
+"""A tiny configuration of the rooms application, so that simulations exhaust its rooms and limits."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from projections.rooms.limits import Bounds
 from projections.rooms.machine import Rooms
 
 HOLD_MS = 800
-"""Short, so that proposals expire within a schedule."""
+"""A short hold time, so that proposals expire within a schedule."""
 
 CATALOG = Catalog.of(
     Room(f"{building}-{kind[0].upper()}{number}", kind, building, 30)
@@ -16,7 +16,7 @@ CATALOG = Catalog.of(
     for kind, count in ((CLASSROOM, 7), (LAB, 2))
     for number in range(count)
 )
-"""Few rooms, so that labs run out, classrooms are lent and requests are denied."""
+"""A catalog small enough that labs run out, classrooms serve as mobile labs and requests are denied."""
 
 JOINED = Catalog.of(
     [
@@ -28,23 +28,23 @@ JOINED = Catalog.of(
         Room("B1-C1+2", CLASSROOM, "B1", 55, ("beamer",), ("B1-C1", "B1-C2")),
     ]
 )
-"""Rooms with labels, some of which are joined; two joined ones share a part."""
+"""A catalog with room features and two joined rooms that share a part."""
 
 BOUNDS = Bounds(holds_max=9)
-"""Tight, so that BUSY is met too."""
+"""A low limit on holds, so that BUSY replies occur."""
 
 
 def machine() -> Rooms:
-    """The application of one node."""
+    """Return a rooms application that uses `CATALOG`."""
     return Rooms(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
 def machine_with_joined_rooms() -> Rooms:
-    """The same with other rooms."""
+    """Return a rooms application that uses the `JOINED` catalog."""
     return Rooms(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
 def nothing_held(cluster: Cluster) -> bool:
-    """True if no hold waits for its end on a node that serves."""
+    """Return whether no active node has an outstanding hold."""
     replicas = [cluster.nodes[name].replica for name in cluster.active()]
     return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)

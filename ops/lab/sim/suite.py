@@ -1,5 +1,4 @@
-"""The suite that proves the protocol and is measured by mutants: directed schedules, then a seed after another,
-each with every load."""
+"""The simulation suite: the directed schedules, followed by every workload at every seed."""
 
 from __future__ import annotations
 
@@ -40,14 +39,17 @@ LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Load]]] 
     TERMS: (lambda: (machine_with_joined_rooms(),), TermsLoad),
     CHAT: (lambda: (Registry(),), ChatLoad),
 }
-"""By name: the application, and the clients of one seed."""
+"""For each workload name, a factory for the application's machines and a factory for a seed's clients."""
 
 SEEDS_PER_TASK = 20
 
 
 class Schedule(NamedTuple):
-    """A seed of a load; without the faults of these numbers, with these rates of its profile at zero, and with another
-    draw of what befalls single messages."""
+    """The parameters that reproduce one simulation run.
+
+    `without` lists fault numbers to skip, `calm` lists fault rates to set to zero, and `draw` varies message delays and
+    losses.
+    """
 
     load: str
     seed: int
@@ -59,7 +61,7 @@ class Schedule(NamedTuple):
         return f"seed {self.seed} of {self.load}"
 
     def options(self) -> str:
-        """What `aulario sim` is told to run it."""
+        """Return the `aulario sim` options that run this schedule."""
         without = f" --without {','.join(map(str, sorted(self.without)))}" if self.without else ""
         calm = f" --calm {','.join(sorted(self.calm))}" if self.calm else ""
         draw = f" --draw {self.draw}" if self.draw else ""
@@ -67,8 +69,10 @@ class Schedule(NamedTuple):
 
 
 class Failure(NamedTuple):
-    """What broke, and where: in a schedule, or in the directed schedule of that name. `invariant` is the
-    violation's name, or the type of what a production assertion raised."""
+    """A failure in a seeded schedule or, if `where` is a string, in the directed schedule of that name.
+
+    `invariant` is the name of the violation, or the type of the exception that production code raised.
+    """
 
     where: Schedule | str
     invariant: str
@@ -76,7 +80,7 @@ class Failure(NamedTuple):
 
     @classmethod
     def of(cls, where: Schedule | str, error: Exception) -> Failure:
-        """What a schedule raised is what it found."""
+        """Build a failure from the exception that a schedule raised."""
         if isinstance(error, Violation):
             return cls(where, error.name, str(error))
         return cls(where, type(error).__name__, f"{type(error).__name__}: {error}")
@@ -86,13 +90,13 @@ class Failure(NamedTuple):
         return f"{where}: {self.sentence}"
 
     def replay(self, mutant: str | None) -> str:
-        """The command that shows this failure again, with what led to it."""
+        """Return the command that reproduces this failure and shows the steps leading to it."""
         options = "--seeds 0" if isinstance(self.where, str) else f"{self.where.options()} --trace"
         return f"aulario sim {options}" + (f' --mutant "{mutant}"' if mutant else "")
 
 
 class Tally(NamedTuple):
-    """What a number of schedules met; `failure` is the first one in order of seeds."""
+    """Totals over several schedules. `failure` is the first failure in seed order."""
 
     schedules: int
     commands: int
@@ -114,7 +118,7 @@ NOTHING = Tally(0, 0, 0, Counter(), NOT_COVERED, None)
 def run_schedule(
     one: Schedule, trace: list[str] | None = None, struck: list[int] | None = None
 ) -> schedule.ScheduleResult:
-    """One schedule of one load. Raises what schedule.run raises."""
+    """Run one schedule. Exceptions from `es.testing.schedule.run` propagate."""
     machines, load = LOADS[one.load]
     profile = FaultProfile.drawn(one.seed).calmed(one.calm)
     return schedule.run(
@@ -124,26 +128,26 @@ def run_schedule(
 
 
 def run_schedules(schedules: Sequence[Schedule], mutant: str | None = None) -> Tally:
-    """One after another, up to the first failure."""
+    """Run schedules in order until one fails, and return their totals."""
     tally = NOTHING
     with applied(MUTANTS[mutant] if mutant else None):
-        for one in schedules:
+        for current in schedules:
             try:
-                met = run_schedule(one)
-            except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
-                return tally._replace(failure=Failure.of(one, error))
-            tally += Tally(1, met.commands, met.faults, met.counts, met.coverage, None)
+                result = run_schedule(current)
+            except Exception as error:  # noqa: BLE001 - any exception is a finding
+                return tally._replace(failure=Failure.of(current, error))
+            tally += Tally(1, result.commands, result.faults, result.counts, result.coverage, None)
     return tally
 
 
 def chunks(loads: Sequence[str], seeds: range) -> Iterator[list[Schedule]]:
-    """Every load at every seed, in order, in pieces worth sending to another process."""
-    for at in range(0, len(seeds), SEEDS_PER_TASK):
-        yield [Schedule(load, seed) for seed in seeds[at : at + SEEDS_PER_TASK] for load in loads]
+    """Yield the schedules for every seed and workload, in order, in chunks sized for a worker process."""
+    for start in range(0, len(seeds), SEEDS_PER_TASK):
+        yield [Schedule(load, seed) for seed in seeds[start : start + SEEDS_PER_TASK] for load in loads]
 
 
 def run_parallel(pool: Pool, loads: Sequence[str], seeds: range, mutant: str | None) -> Iterator[Tally]:
-    """Every load at every seed: what has been met so far, again and again until the first failure or the end."""
+    """Run every workload at every seed in `pool`, yielding running totals until the first failure."""
     tally = NOTHING
     for part in pool.in_order(run_schedules, ((chunk, mutant) for chunk in chunks(loads, seeds))):
         tally += part
@@ -153,12 +157,12 @@ def run_parallel(pool: Pool, loads: Sequence[str], seeds: range, mutant: str | N
 
 
 def run_directed(mutant: str | None = None) -> list[Failure]:
-    """Every directed schedule; those that fail."""
+    """Run all directed schedules and return their failures."""
     failures = []
     with applied(MUTANTS[mutant] if mutant else None):
         for name, script in DIRECTED.items():
             try:
                 play(script)
-            except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
+            except Exception as error:  # noqa: BLE001 - any exception is a finding
                 failures.append(Failure.of(name, error))
     return failures

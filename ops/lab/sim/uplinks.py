@@ -1,4 +1,7 @@
-"""Both patterns' uplinks (nodes.rooms.faculty.uplinks) on the virtual network, where a connection is a name."""
+"""Simulated faculty-to-server connections for both messaging patterns (see `nodes.rooms.faculty.uplinks`).
+
+On the virtual network, a connection is just a route name.
+"""
 
 from __future__ import annotations
 
@@ -8,14 +11,14 @@ from typing import Final
 from nodes.rooms.faculty.uplinks import FreshConnections, LastingConnections
 
 CONNECTIONS_MAX: Final = 2
-"""Fewer than a faculty has requests in flight, so that some wait for one."""
+"""Fewer connections than a faculty has requests in flight, so that some requests must wait."""
 
 Send = Callable[[str, bytes, bytes], bool]
-"""(server, route, payload); False if there is no room."""
+"""A function that sends (server, route, payload) and returns False if the socket's queue is full."""
 
 
 class DealerUplink(LastingConnections):
-    """Of the asynchronous pattern."""
+    """The uplink of the `async` pattern: one persistent connection per server."""
 
     def __init__(self, name: str, send: Send) -> None:
         super().__init__()
@@ -23,24 +26,24 @@ class DealerUplink(LastingConnections):
         self._send = send
 
     def send(self, server: str, payload: bytes) -> bool:
-        """See LastingConnections."""
+        """Send a payload. Return False if the socket's queue is full."""
         return self._send(server, self._route, payload)
 
     def flush(self) -> None:
-        """A server that was full in one turn has room in the next."""
+        """Send queued messages, assuming that queues that were full in the previous iteration have drained."""
         self.full.clear()
         super().flush()
 
     def takes(self, route: bytes) -> bool:
-        """Whether the connection of that name is open and waits for a payload."""
+        """Return whether a payload that arrives on `route` should be accepted."""
         return route == self._route
 
     def close_unless(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
-        """A payload of that connection has been dealt with: it stays open."""
+        """Do nothing: the connection stays open after a reply."""
 
 
 class ReqUplink(FreshConnections[bytes]):
-    """Of the broker's pattern."""
+    """The uplink of the `lbb` (load-balancing broker) pattern: one connection per transaction."""
 
     def __init__(self, name: str, send: Send) -> None:
         super().__init__(CONNECTIONS_MAX)
@@ -49,17 +52,17 @@ class ReqUplink(FreshConnections[bytes]):
         self._opened = 0
 
     def send(self, transaction_id: str, server: str, connection: bytes | None, payload: bytes) -> bytes | None:
-        """See FreshConnections."""
+        """Send a payload, opening a connection if needed. Return the connection, or None if its queue is full."""
         if connection is None:
             self._opened += 1
             connection = f"{self._name}, connection {self._opened}".encode()
         return connection if self._send(server, connection, payload) else None
 
     def hang_up(self, connection: bytes) -> None:
-        """What still comes is not taken."""
+        """Do nothing: `takes` rejects later payloads on a closed connection."""
 
     def takes(self, route: bytes) -> bool:
-        """See DealerUplink."""
+        """Return whether a reply is expected on `route`, and mark it as received if so."""
         transaction_id = self._transaction_of(route)
         if transaction_id is None or not self._connections[transaction_id].is_asked:
             return False
@@ -67,10 +70,10 @@ class ReqUplink(FreshConnections[bytes]):
         return True
 
     def close_unless(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
-        """See DealerUplink."""
+        """Close the connection `route` unless its transaction is still waiting for a reply."""
         transaction_id = self._transaction_of(route)
         if transaction_id is not None and not waits_for(transaction_id):
             self.abandon(transaction_id)
 
     def _transaction_of(self, route: bytes) -> str | None:
-        return next((of for of, connection in self._connections.items() if connection.own == route), None)
+        return next((key for key, connection in self._connections.items() if connection.own == route), None)

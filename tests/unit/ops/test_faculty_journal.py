@@ -60,7 +60,7 @@ def test_a_conflict_with_nothing_is_found(journal: FacultyJournal) -> None:
 
 def test_what_no_program_asked_is_found(journal: FacultyJournal) -> None:
     assert not journal.submitted(RESERVE._replace(classrooms=2)), "a program contradicts itself"
-    with pytest.raises(Violation, match="what no program asked"):
+    with pytest.raises(Violation, match="matches no program's request"):
         journal.submitted(RESERVE._replace(classrooms=3))
     with pytest.raises(Violation, match="before"):
         journal.submitted(RESERVE._replace(program_id=2))
