@@ -191,7 +191,7 @@ def test_a_server_that_was_rolled_back_stops_with_the_sentence_and_signs_no_more
 def test_another_history_stops_it_whatever_incarnation_signed(node: Make) -> None:
     forged = chain(2, body_bytes=8)
     a = node("a", chain(2))
-    with pytest.raises(LogContradicted, match="its history is another one"):
+    with pytest.raises(LogContradicted, match="the histories differ"):
         a.hear(a.signs(forged[-1], incarnation="a0"))
 
 

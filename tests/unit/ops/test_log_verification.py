@@ -198,7 +198,7 @@ def test_a_checkpoint_of_a_server_of_the_cluster_that_is_configured_convicts_the
     log.write(Write(chain(9), commit_seq=1))
     log.close()
     code, told = verify(history)
-    assert (code, "but the log is of cluster 'another'" in told["findings"][0]) == (4, True)
+    assert (code, "but the log belongs to cluster 'another'" in told["findings"][0]) == (4, True)
 
 
 def test_a_checkpoint_of_the_other_server_convicts_as_well(history: Path) -> None:

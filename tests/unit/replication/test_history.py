@@ -37,7 +37,7 @@ def test_a_sound_history_breaks_nothing() -> None:
         (((1, (started(),)), (1, (CREDIT, started("b")))), "epoch", 3, "epoch 1 begins a second time"),
         (((1, (started(),)), (1, (started("b"),))), "epoch", 2, "epoch 1 begins a second time"),
         (((1, (started("a", ("b",)),)),), "epoch", 1, "epoch 1 is led by a, which is not in sync"),
-        (((2, (started(),)), (1, (started(),))), "chain", 2, "the epoch falls from 2 to 1 at seq 2"),
+        (((2, (started(),)), (1, (started(),))), "chain", 2, "the epoch decreases from 2 to 1 at seq 2"),
     ],
 )
 def test_what_breaks_a_rule_is_named(

@@ -45,7 +45,7 @@ def test_a_sentence_names_a_field_in_english_and_as_it_is_on_the_wire(driver: Dr
         "(U+FE0F VARIATION SELECTOR-16 is not printable)"
     )
     assert driver.reserve("t1", 1, 0, term="Oton\u0303o").reason == (
-        "term (semester) must be composed (Unicode NFC): what looks the same is spelled the same"
+        "term (semester) must be composed (Unicode NFC), so that identical-looking names have the same spelling"
     )
     assert driver.reserve("t1", 1_001, 0).reason.startswith("classrooms (salones) must be 0 to 1000")
 
