@@ -70,7 +70,7 @@ _RECORD_PREFIX = b"record/"
 _WRITES = b"writes"
 _key = struct.Struct(">Q")
 _Read = TypeVar("_Read", Batch, Stamp)
-_Result = TypeVar("_Begun")
+_Result = TypeVar("_Result")
 
 
 class LmdbLog(EventLog):
