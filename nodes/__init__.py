@@ -1,3 +1,3 @@
-"""Processes: thin shells around pure cores. The only place that speaks ZeroMQ."""
+"""Runnable processes: thin I/O layers around the pure cores. Only this package uses ZeroMQ."""
 
-import es  # noqa: F401 - it finds modules by their old paths (es.old_paths)
+import es  # noqa: F401 - keeps old import paths working (es.old_paths)

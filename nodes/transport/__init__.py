@@ -1,1 +1,1 @@
-"""Sockets: which keys may connect, what they may send, and how much."""
+"""ZeroMQ transport: sockets, authentication, message encoding and resource limits."""

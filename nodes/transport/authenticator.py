@@ -1,7 +1,7 @@
-"""Decides which keys may connect to the doors of a principal, and follows the allow-list while the process runs.
+"""Authenticate peers against the allow-list, and apply key changes while the process runs.
 
-A connection's User-Id is the principal and the fingerprint of its key. With it, each message is judged by the
-allow-list of the present, and not by that of the time when the connection was made.
+A connection's ZeroMQ User-Id consists of the principal and the fingerprint of its key. Each message can therefore be
+checked against the current allow-list, not the one in effect when the connection was made.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from nodes.transport.roles import Roles, is_configured
 from nodes.transport.sockets import Context
 
 PEERS_MAX: Final = 10_000
-"""User-Ids that are remembered with their peers."""
+"""Maximum number of entries in the cache of parsed User-Ids."""
 
 
 class Peer(NamedTuple):
-    """A principal, and the fingerprint of the key that it connected with. `str` is the User-Id."""
+    """A principal and the fingerprint of the key it connected with. `str()` returns its User-Id."""
 
     principal: Principal
     key: str
@@ -41,17 +41,19 @@ class Peer(NamedTuple):
 
 
 class Guarded(Watched, Protocol):
-    """A door, as far as an authenticator needs it."""
+    """The interface that an authenticator needs from a listener."""
 
     def end_revoked(self) -> None: ...
 
 
 class Authenticator:
-    """One for each principal of a process. With `Open`, every peer may connect.
+    """Decide which peers may connect to the listeners of one principal.
 
-    roles    which kinds of principals may connect to which door
-    limits   how many connections each door may have; None: as many as it wants
-    gate     that of the process, if several principals live in it
+    Create one for each principal in a process. With `Open` security, every peer may connect.
+
+    roles    which kinds of principal may connect to which listener
+    limits   connection limits by listener name; None uses the default limits
+    gate     the process's shared ZAP handler, if the process hosts several principals
     """
 
     def __init__(
@@ -65,11 +67,11 @@ class Authenticator:
     ) -> None:
         self.security = security
         self.is_asked = isinstance(security, Curve)
-        """Whether peers must have a key."""
+        """Whether peers must authenticate with a key."""
         self._roles = roles
         self._limits = limits or {}
         self.refusals = Refusals(roles.table)
-        self._doors: list[Guarded] = []
+        self._listeners: list[Guarded] = []
         self._peers: dict[str, Peer] = {}
         self._check_us = 0
         self._ended: deque[Ended] = deque(maxlen=ENDED_MAX)
@@ -78,29 +80,29 @@ class Authenticator:
         if isinstance(security, Curve):
             self._gate.ask(security.own, self._user_id_of)
         else:
-            logger().warning("NO SECURITY: whoever reaches a port is believed, and everything is sent in the clear")
+            logger().warning("NO SECURITY: peers are not authenticated and traffic is not encrypted")
 
     @property
     def key(self) -> str | None:
-        """The fingerprint of this process's own key. None: it has none."""
+        """The fingerprint of this process's own key, or None if security is disabled."""
         return self.security.fingerprint if isinstance(self.security, Curve) else None
 
     def limits_of(self, door: str) -> ConnectionLimits:
-        """How many connections that door may have."""
+        """Return the connection limits of the named listener."""
         return self._limits.get(door) or wanted_limits(door)
 
     def guards(self, door: Guarded) -> None:
-        """Tell this door when keys are revoked, and check its connections."""
-        self._doors.append(door)
+        """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
+        self._listeners.append(door)
         self._gate.inbound.add(door, self._ended)
 
     def leaves(self, door: Guarded) -> None:
-        """End that."""
+        """Unregister a listener that was passed to `guards`."""
         self._gate.inbound.drop(door)
-        self._doors.remove(door)
+        self._listeners.remove(door)
 
     def peer_of(self, user_id: str) -> Peer:
-        """The peer with this User-Id, which this process gave it."""
+        """Return the peer identified by a User-Id that this process assigned."""
         peer = self._peers.get(user_id)
         if peer is None:
             name, _, key = user_id.rpartition("#")
@@ -110,7 +112,7 @@ class Authenticator:
         return peer
 
     def is_allowed(self, peer: Peer) -> bool:
-        """Whether that key is still on the allow-list for that principal."""
+        """Return whether the peer's key is still on the allow-list for its principal."""
         assert isinstance(self.security, Curve)
         return self.security.allow_list.is_allowed(peer.principal, peer.key)
 
@@ -119,12 +121,15 @@ class Authenticator:
         self.refusals.add(door, reason, read_clock().boot_us, address=address, key=key, why=why)
 
     def deadline(self) -> int:
-        """Boot time in µs at which `tick` has something to do."""
+        """Return the boot time in µs at which `tick` is next due."""
         return self._check_us
 
     def tick(self, now: Instant) -> bool:
-        """Follow the keys on disk, and end connections with revoked keys. True if every socket must be opened anew,
-        because this process's own key was replaced, or that of a peer that it connects to."""
+        """Reload changed keys from disk and close connections that use revoked keys.
+
+        Return True if all sockets must be reopened, because this process's own key or the key of a peer it connects to
+        was replaced.
+        """
         if now.boot_us < self._check_us:
             return False
         self._check_us = now.boot_us + CHECK_US
@@ -134,31 +139,31 @@ class Authenticator:
         if not isinstance(self.security, Curve):
             return False
         change = self.security.refresh()
-        for door in self._doors:
-            if change.revoked & self._roles.table[door.name].keys():
-                door.end_revoked()
+        for listener in self._listeners:
+            if change.revoked & self._roles.table[listener.name].keys():
+                listener.end_revoked()
         return change.must_reopen
 
     def close(self) -> None:
-        """Call this after the doors were closed."""
+        """Release the ZAP handler unless it is shared. Call this after closing the listeners."""
         if self._owns_gate:
             self._gate.close()
 
-    def _user_id_of(self, door: str, credential: bytes, address: str, now: Instant) -> str | None:
-        """The User-Id of a peer with that key. None: it may not connect, which is counted and logged."""
+    def _user_id_of(self, listener: str, credential: bytes, address: str, now: Instant) -> str | None:
+        """Return the User-Id for a connecting peer's key, or record a refusal and return None."""
         key = fingerprint_of(credential)
         assert isinstance(self.security, Curve)
         known = self.security.allow_list.principal_of(z85.encode(credential))
-        reason = UNKNOWN_KEY if known is None else self._refusal_of(known, door)
-        shown = key if known is None else str(Peer(known, key))
+        reason = UNKNOWN_KEY if known is None else self._refusal_reason(known, listener)
+        user_id = key if known is None else str(Peer(known, key))
         if reason is None:
-            return shown
-        self.refusals.add(door, reason, now.boot_us, address=address, key=shown)
+            return user_id
+        self.refusals.add(listener, reason, now.boot_us, address=address, key=user_id)
         return None
 
-    def _refusal_of(self, peer: Principal, door: str) -> str | None:
-        """The reason why a peer with an allowed key may not connect to that door. None: it may."""
+    def _refusal_reason(self, peer: Principal, listener: str) -> str | None:
+        """Return the reason why a peer with an allowed key may not use the listener, or None if it may."""
         assert isinstance(self.security, Curve)
-        if not self._roles.admits(door, peer, self.security.own):
+        if not self._roles.admits(listener, peer, self.security.own):
             return WRONG_ROLE
         return None if is_configured(peer, self.security.servers) else NOT_CONFIGURED

@@ -1,8 +1,8 @@
-"""The lasting connections that a process makes, and makes again.
+"""Reconnect long-lived outgoing connections that libzmq has abandoned.
 
-libzmq connects again by itself after a connection broke. But after a peer has sent invalid bytes, it gives the peer up
-for ever and reports nothing. That happens when a byte was changed on the way, or when another program had the port for
-a moment.
+libzmq normally reconnects after a connection breaks. If the peer sent invalid bytes, however, libzmq abandons it
+permanently and reports nothing. This happens when data is corrupted in transit, or when another program briefly held
+the port.
 """
 
 from __future__ import annotations
@@ -19,13 +19,16 @@ from nodes.process.loop import Sources, drain
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor
 
 AGAIN_US: Final = 250_000
-"""How long to wait for libzmq to connect again by itself."""
+"""How long to wait for libzmq to reconnect by itself."""
 
 
 @dataclass(slots=True)
-class _Call:
-    """`lost_us`: when its connection ended; None: it stands, or is being made again. `is_logged`: that it was given up,
-    until it stands again."""
+class _OutgoingConnection:
+    """Connection state of one monitored socket.
+
+    `lost_us` is the time of the disconnect, or None while connected or reconnecting. `is_logged` suppresses further
+    warnings until the next successful handshake.
+    """
 
     events: Socket
     lost_us: int | None = None
@@ -33,42 +36,45 @@ class _Call:
 
 
 class Calls:
-    """Sockets of one process that are to stay connected."""
+    """Keep the outgoing sockets of one process connected."""
 
     def __init__(self, loop: Sources, context: Context) -> None:
         self._loop = loop
         self._context = context
-        self._calls: dict[Socket, _Call] = {}
+        self._connections: dict[Socket, _OutgoingConnection] = {}
 
     def keep(self, socket: Socket) -> None:
-        """Keep this socket connected from now on."""
-        call = self._calls[socket] = _Call(monitor(self._context, socket, CALL_EVENTS))
-        self._loop.register(call.events, partial(self._on_ready, call))
+        """Start monitoring the socket, so that it is reconnected when necessary."""
+        state = self._connections[socket] = _OutgoingConnection(monitor(self._context, socket, CALL_EVENTS))
+        self._loop.register(state.events, partial(self._on_ready, state))
 
     def drop(self, socket: Socket) -> None:
-        """End that. Call this before the socket is closed."""
-        call = self._calls.pop(socket)
-        self._loop.unregister(call.events)
+        """Stop monitoring the socket. Call this before closing it."""
+        state = self._connections.pop(socket)
+        self._loop.unregister(state.events)
         socket.disable_monitor()
-        call.events.close()
+        state.events.close()
 
     def tick(self, now: Instant) -> int:
-        """Connect again what libzmq has given up. Gives how many sockets that were. Call this some times a second."""
-        given_up = [
-            (socket, call) for socket, call in self._calls.items()
-            if call.lost_us is not None and now.boot_us - call.lost_us >= AGAIN_US
-        ]  # fmt: skip
-        for socket, call in given_up:
-            call.lost_us = None
-            endpoint = call_again(socket)
-            if not call.is_logged:
-                call.is_logged = True
-                logger().warning("a peer was not understood and is called again", endpoint=endpoint)
-        return len(given_up)
+        """Reconnect sockets that libzmq has abandoned and return their number.
 
-    def _on_ready(self, call: _Call, now: Instant) -> None:
-        for frames in drain(call.events):
+        Call this several times per second.
+        """
+        abandoned = [
+            (socket, state) for socket, state in self._connections.items()
+            if state.lost_us is not None and now.boot_us - state.lost_us >= AGAIN_US
+        ]  # fmt: skip
+        for socket, state in abandoned:
+            state.lost_us = None
+            endpoint = call_again(socket)
+            if not state.is_logged:
+                state.is_logged = True
+                logger().warning("reconnecting to a peer that sent invalid data", endpoint=endpoint)
+        return len(abandoned)
+
+    def _on_ready(self, state: _OutgoingConnection, now: Instant) -> None:
+        for frames in drain(state.events):
             event, _ = event_of(frames)
-            call.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
+            state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
-                call.is_logged = False
+                state.is_logged = False

@@ -1,12 +1,12 @@
-"""How many connections each listening socket may have, and which one is ended when there are too many.
+"""Limit the number of connections per listener, and choose which ones to close when it is exceeded.
 
-A connection is new until it has sent a message, or until its handshake must be over. A new one costs no peer its
-connection: new ones have a limit of their own, and the oldest is ended when they exceed it. Handshakes take far less
-time than it takes to reach that limit.
+A connection is new until it sends a message or its handshake time has expired. New connections have a separate limit,
+so they never displace an established peer; the oldest is closed when that limit is exceeded. A handshake takes far less
+time than it takes to reach the limit.
 
-Every other connection belongs to an owner: the key that it was made with, or its host where there are no keys.
-Connections that never send a message count as one owner more. When there are too many, the owner with the most
-connections loses its newest one. A key with thousands of connections so loses only its own.
+Every other connection has an owner: its key, or its host if security is disabled. Connections that never send a message
+share one extra owner. When there are too many connections, the owner with the most loses its newest. A key that opens
+thousands of connections therefore loses only its own.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from nodes.transport import roles
 from nodes.transport.sockets import HANDSHAKE_IVL_MS
 
 SILENT: Final = ""
-"""The owner of connections that have never sent a message."""
+"""The shared owner of connections that have never sent a message."""
 
 NEW_US: Final = 2 * HANDSHAKE_IVL_MS * 1_000
-"""Twice the time that libzmq gives a handshake: a connection that is older has finished it."""
+"""How long a connection counts as new: twice libzmq's handshake timeout, so any older one is established."""
 
 
 class ConnectionLimits(NamedTuple):
-    """How many connections a listening socket may have at one time: those of peers, and new ones besides."""
+    """Maximum concurrent connections of a listener, counted separately for established and new ones."""
 
     peers: int
     new: int
@@ -38,71 +38,79 @@ class ConnectionLimits(NamedTuple):
 _FOR_CLIENTS: Final = ConnectionLimits(8_192, 2_048)
 _FOR_SUBSCRIBERS: Final = ConnectionLimits(1_024, 512)
 _FOR_NODES: Final = ConnectionLimits(64, 128)
-"""There are at most MEMBERS_MAX of them."""
+"""Listeners between nodes need few connections, because a cluster has at most MEMBERS_MAX servers."""
 
-_WANTED: Final[Mapping[str, ConnectionLimits]] = {
+_DEFAULT_LIMITS: Final[Mapping[str, ConnectionLimits]] = {
     roles.HEARTBEATS: _FOR_SUBSCRIBERS,
     roles.BATCHES: _FOR_NODES,
     roles.BEACONS: _FOR_NODES,
     roles.REPAIR: _FOR_NODES,
     roles.WITNESS: _FOR_NODES,
 }
-"""By door (nodes.transport.roles). All other doors are for clients."""
+"""Default limits by listener name (nodes.transport.roles). All other listeners serve clients."""
 
 OWN_DESCRIPTORS: Final = 1_536
-"""What a process needs besides the connections to its doors: for its log, sockets, workers, HTTP, and the connections
-that it makes itself."""
+"""File descriptors set aside for the log, sockets, workers, HTTP and outgoing connections of a process."""
 
 LEAST_PART: Final = 1 / 32
-"""A process that can have only a smaller part of the connections wanted at its wide doors does not start."""
+"""Minimum fraction of the default limits that client listeners must get for the process to start."""
 
 
 class TooFewDescriptors(EsError):
-    """The host allows a process too few descriptors. One sentence."""
+    """The open file limit is too low for this process to start."""
 
     code = "TOO_FEW_DESCRIPTORS"
 
 
 def wanted_limits(door: str) -> ConnectionLimits:
-    """The limits of a door on a host that allows enough descriptors."""
-    return _WANTED.get(door, _FOR_CLIENTS)
+    """Return a listener's default limits, which apply if the open file limit is high enough."""
+    return _DEFAULT_LIMITS.get(door, _FOR_CLIENTS)
 
 
 def connection_limits(*doors: str, principals: int = 1) -> Mapping[str, ConnectionLimits]:
-    """Raise this process's soft limit of descriptors, and give the limits of each door. Raises TooFewDescriptors."""
+    """Raise this process's soft open file limit and return the connection limits of each listener.
+
+    Raises TooFewDescriptors.
+    """
     return limits_within(keep_reserve(), doors, principals)
 
 
 def limits_within(descriptors: int, doors: Collection[str], principals: int = 1) -> Mapping[str, ConnectionLimits]:
-    """The limits of each door of a process that may have so many descriptors in all. If they are too few, the wide
-    doors share what is left. A process of several `principals` has each door once for each of them. Raises
-    TooFewDescriptors."""
-    narrow = {door: wanted_limits(door) for door in doors if wanted_limits(door) == _FOR_NODES}
-    wide = {door: wanted_limits(door) for door in doors if door not in narrow}
-    left = descriptors - (OWN_DESCRIPTORS + sum(map(sum, narrow.values()))) * principals
-    wanted = sum(map(sum, wide.values())) * principals
-    part = min(left / wanted, 1.0) if wide else 1.0
+    """Return the connection limits of each listener for a process that may use `descriptors` in total.
+
+    If descriptors are scarce, the limits of client listeners are scaled down; listeners between nodes keep theirs. A
+    process that hosts several `principals` has one set of listeners for each. Raises TooFewDescriptors.
+    """
+    for_nodes = {name: wanted_limits(name) for name in doors if wanted_limits(name) == _FOR_NODES}
+    for_clients = {name: wanted_limits(name) for name in doors if name not in for_nodes}
+    left = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
+    wanted = sum(map(sum, for_clients.values())) * principals
+    part = min(left / wanted, 1.0) if for_clients else 1.0
     if part < LEAST_PART or left < 0:
         needed = descriptors - left + int(wanted * LEAST_PART) + RESERVED + 1
         raise TooFewDescriptors(
-            f"a process may have {descriptors + RESERVED} open files here and needs {needed}: raise the hard limit "
-            "(`ulimit -Hn`, LimitNOFILE of systemd)"
+            f"the open file limit is {descriptors + RESERVED}, but this process needs {needed}; raise the hard limit "
+            "(`ulimit -Hn`, or LimitNOFILE in systemd)"
         )
     if part < 1.0:
-        logger().warning("few open files are allowed: less connections have room", part=round(part, 3))
-    return narrow | {door: ConnectionLimits(int(one.peers * part), int(one.new * part)) for door, one in wide.items()}
+        logger().warning("connection limits reduced because the open file limit is low", part=round(part, 3))
+    return for_nodes | {
+        name: ConnectionLimits(int(limits.peers * part), int(limits.new * part)) for name, limits in for_clients.items()
+    }
 
 
 class Excess(NamedTuple):
-    """A connection that has to be ended, and its owner, if it is known."""
+    """A connection that must be closed, and its owner if known."""
 
     fd: int
     owner: str | None
 
 
 class ConnectionBounds:
-    """The connections of one door, by descriptor. `accepted` and `heard` give those that have to be ended, which no
-    longer count."""
+    """Count the connections of one listener by file descriptor and enforce its limits.
+
+    `accepted` and `heard` return the connections that the caller must close. Those are no longer counted.
+    """
 
     def __init__(self, limits: ConnectionLimits) -> None:
         self._limits = limits
@@ -111,7 +119,7 @@ class ConnectionBounds:
         self._owned: dict[str, dict[int, None]] = {}
 
     def accepted(self, fd: int, now_us: int) -> list[Excess]:
-        """A connection was accepted."""
+        """Record an accepted connection and return the connections to close."""
         if fd in self._owners:
             return []  # its first message was read before the monitor's event
         self._new[fd] = now_us
@@ -128,7 +136,7 @@ class ConnectionBounds:
         return excess
 
     def heard(self, fd: int, owner: str) -> list[Excess]:
-        """A message came on a connection, so its owner is known."""
+        """Record the owner of a connection that sent a message, and return the connections to close."""
         if self._owners.get(fd) == owner:
             return []
         self.ended(fd)
@@ -136,13 +144,13 @@ class ConnectionBounds:
         self._owned.setdefault(owner, {})[fd] = None
         if len(self._owners) <= self._limits.peers:
             return []
-        most = max(self._owned, key=lambda one: len(self._owned[one]))
-        newest = next(reversed(self._owned[most]))
+        top_owner = max(self._owned, key=lambda other: len(self._owned[other]))
+        newest = next(reversed(self._owned[top_owner]))
         self.ended(newest)
-        return [Excess(newest, most or None)]
+        return [Excess(newest, top_owner or None)]
 
     def ended(self, fd: int) -> None:
-        """A connection has ended."""
+        """Forget a connection that has closed."""
         self._new.pop(fd, None)
         owner = self._owners.pop(fd, None)
         if owner is not None:
@@ -151,5 +159,5 @@ class ConnectionBounds:
                 del self._owned[owner]
 
     def owner_of(self, fd: int) -> str | None:
-        """The owner of a connection, if it is known. From any thread."""
+        """Return the owner of a connection, or None if unknown. Safe to call from any thread."""
         return self._owners.get(fd) or None

@@ -1,7 +1,7 @@
-"""What protects a socket: CURVE with the keys of a cluster, or nothing in a laboratory.
+"""Socket security: CURVE encryption with the cluster's keys, or none for test setups.
 
-A socket that listens has the authenticator check the key of each peer. A socket that connects knows the key of the peer
-that it wants to reach, so that no other process can answer in its place.
+A listening socket has the authenticator check each peer's key. A connecting socket pins the public key of the intended
+peer, so that no other process can impersonate it.
 """
 
 from __future__ import annotations
@@ -25,8 +25,13 @@ CURVE: Final = "curve"
 
 
 class Change(NamedTuple):
-    """What `refresh` found: the allow-list changed; principals of these kinds lost a key; all sockets must be opened
-    anew, because the process's own key was replaced, or that of a peer that it connects to."""
+    """The key changes found by `Curve.refresh`.
+
+    is_allow_list   the allow-list changed
+    revoked         the kinds of principal that lost a key
+    must_reopen     all sockets must be reopened, because the key of this process or of a peer it connects to was
+                    replaced
+    """
 
     is_allow_list: bool
     revoked: frozenset[str]
@@ -34,52 +39,54 @@ class Change(NamedTuple):
 
 
 class Security(Protocol):
-    """How one process secures each of its sockets before it binds or connects."""
+    """Interface for securing a socket before it is bound or connected."""
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
-        """Prepare a socket that will be bound; `door` is its name in nodes.transport.roles."""
+        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.roles."""
         ...
 
     def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:
-        """Prepare a socket that will be connected to `peer`."""
+        """Configure a socket before connecting it to `peer`."""
         ...
 
 
 class Open:
-    """No security: any process may read everything, and send anything."""
+    """Disabled security: traffic is not encrypted and peers are not authenticated."""
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
-        """See Security."""
+        """Leave the socket unchanged."""
 
     def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:
-        """See Security."""
+        """Leave the socket unchanged."""
 
 
 OPEN: Final = Open()
 
 
 class Curve:
-    """The keys of one principal, and the list of those it knows. `refresh` follows changes of both."""
+    """CURVE security with one principal's keys and the allow-list. `refresh` reloads both."""
 
     def __init__(
         self, directory: Path, own: Principal, servers: Collection[str], known: FollowedKeys | None = None
     ) -> None:
-        """`directory` is the configuration's `keys`. `servers` are the servers that it names; no others may connect.
-        `known` is the allow-list of the process, if several principals live in it. Raises KeysError with one sentence.
+        """Load the keys of `own` from `directory`, the `keys` setting. Raises KeysError.
+
+        `servers` names the configured servers; no other server may connect. `known` is the shared allow-list of a
+        process that hosts several principals.
         """
         self.own = own
         self.servers = frozenset(servers)
         self._directory = directory
-        self._secret_seen = secret_state(directory, own)
+        self._secret_state = secret_state(directory, own)
         self._secret = load_secret(directory, own)
         self._secret_problem: str | None = None
         self._known = known or FollowedKeys(directory)
         self._seen = self._known.changes, len(self._known.revocations)
-        self._called: dict[Principal, bytes | None] = {}
+        self._peer_keys: dict[Principal, bytes | None] = {}
 
     @property
     def fingerprint(self) -> str:
-        """That of the key by which peers know this process."""
+        """The fingerprint of this process's public key."""
         return self._secret.public.fingerprint
 
     @property
@@ -88,32 +95,37 @@ class Curve:
         return self._known.allow_list
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
-        """See Security. With ZAP_ENFORCE_DOMAIN no peer can connect while there is no authenticator."""
+        """Configure a socket as a CURVE server.
+
+        ZAP_ENFORCE_DOMAIN prevents peers from connecting while there is no authenticator.
+        """
         socket.set(zmq.CURVE_SERVER, 1)
         socket.set(zmq.CURVE_SECRETKEY, self._secret.curve_secret)
         socket.set(zmq.ZAP_DOMAIN, domain_of(door, self.own))
         socket.set(zmq.ZAP_ENFORCE_DOMAIN, 1)
 
     def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:
-        """See Security. For a peer without an allowed key, this uses a key that has no secret, so the connection fails.
-        Once the peer has a key, `refresh` says that the sockets must be opened anew."""
+        """Configure a socket as a CURVE client of `peer`.
+
+        If the peer has no allowed key, a throwaway key is used so that the connection fails. Once the peer has a key,
+        `refresh` reports that the sockets must be reopened.
+        """
         key = self._key_of(peer)
-        self._called[peer] = key
+        self._peer_keys[peer] = key
         if key is None:
-            logger().warning("a peer has no allowed key and cannot be reached", peer=str(peer))
+            logger().warning("cannot connect to a peer that has no allowed key", peer=str(peer))
             key, _ = zmq.curve_keypair()
         socket.set(zmq.CURVE_SERVERKEY, key)
         socket.set(zmq.CURVE_PUBLICKEY, self._secret.curve_public)
         socket.set(zmq.CURVE_SECRETKEY, self._secret.curve_secret)
 
     def refresh(self) -> Change:
-        """Read again what has changed on disk. If a new secret cannot be read, that is logged, and the old one
-        stays."""
+        """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
         self._known.refresh()
         before, self._seen = self._seen, (self._known.changes, len(self._known.revocations))
         is_changed, revoked = self._seen[0] != before[0], frozenset(self._known.revocations[before[1] :])
-        must_reopen = self._take_secret(is_changed) or (
-            is_changed and any(self._key_of(peer) != key for peer, key in self._called.items())
+        must_reopen = self._reload_secret(is_changed) or (
+            is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
         )
         return Change(is_changed, revoked, must_reopen)
 
@@ -121,27 +133,30 @@ class Curve:
         newest = self.allow_list.newest(peer)
         return None if newest is None else newest.curve
 
-    def _take_secret(self, is_allow_list_changed: bool) -> bool:
-        """Read this process's own key again. True if it is another one now."""
+    def _reload_secret(self, is_allow_list_changed: bool) -> bool:
+        """Reload this process's secret key and return True if it changed."""
         state = secret_state(self._directory, self.own)
-        if state == self._secret_seen and not is_allow_list_changed and self._secret_problem is None:
+        if state == self._secret_state and not is_allow_list_changed and self._secret_problem is None:
             return False
-        self._secret_seen = state
+        self._secret_state = state
         try:
             secret = load_secret(self._directory, self.own)
         except KeysError as error:
             if str(error) != self._secret_problem:
-                logger().error("the new secret key is not used", why=str(error))
+                logger().error("could not load the new secret key; keeping the old one", why=str(error))
             self._secret_problem = str(error)
             return False
         self._secret_problem = None
-        is_other = secret.curve_public != self._secret.curve_public
+        is_replaced = secret.curve_public != self._secret.curve_public
         self._secret = secret
-        return is_other
+        return is_replaced
 
 
 def security_of(config: ClusterConfig, own: Principal, known: FollowedKeys | None = None) -> Curve | Open:
-    """The security that the configuration asks for, with the keys of `own`. See Curve for `known`. Raises KeysError."""
+    """Return the configured security for the principal `own`. Raises KeysError.
+
+    `known` is the shared allow-list of a process that hosts several principals.
+    """
     if config.security != CURVE:
         return OPEN
     return Curve(config.keys, own, [server.name for server in config.servers], known)

@@ -1,5 +1,7 @@
-"""What all doors of a process share: the socket on which libzmq asks whether a new peer may connect (ZAP, RFC 27), and
-the check of what comes in. A process can be several principals, each with its own doors.
+"""The ZAP handler (ZeroMQ RFC 27), which libzmq consults before it accepts a new peer.
+
+All listeners of a process share the handler and the inbound traffic monitor. A process can host several principals,
+each with its own listeners.
 """
 
 from __future__ import annotations
@@ -18,66 +20,77 @@ from nodes.transport.sockets import Context, authentication_router
 
 VERSION: Final = b"1.0"
 TRY_LATER: Final = b"300"
-"""RFC 27's temporary failure: the connection ends when the time for a handshake is over, and the peer tries again.
-After a 400 it never would, although its key may be allowed the next moment."""
+"""The ZAP status for a temporary failure: the connection closes at the handshake timeout and the peer retries.
+
+After status 400 the peer would never retry, although its key might be allowed a moment later.
+"""
 
 CURVE: Final = b"CURVE"
 ENVELOPE_FRAMES: Final = 2
-"""A question begins with its route back: an id and an empty frame."""
+"""Length of the reply envelope that starts a ZAP request: a routing id and an empty frame."""
 
 Judge = Callable[[str, bytes, str, Instant], str | None]
-"""Gets the door, the peer's key, its address and the time. Gives the User-Id, or None if the peer may not connect."""
+"""Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
 def domain_of(door: str, own: Principal) -> bytes:
-    """The name of a door in libzmq's questions. Several principals in one process may each have such a door."""
+    """Return a listener's ZAP domain. It includes the principal, because one process can host several."""
     return f"{door} {own}".encode()
 
 
 class Gate:
-    """One per process and context."""
+    """Answer ZAP authentication requests and enforce inbound limits for all listeners.
+
+    Create one per process and ZeroMQ context.
+    """
 
     def __init__(self, loop: Sources, context: Context) -> None:
         self.inbound = InboundBounds()
         self._loop = loop
         self._context = context
-        self._judges: dict[str, Judge] = {}
+        self._callbacks: dict[str, Judge] = {}
         self._zap: zmq.Socket[bytes] | None = None
         self.is_shut = False
-        """Whether new peers are left waiting. Their first message is not sent before they are let in, so the process
-        that has the port next gets it."""
+        """If True, ZAP requests go unanswered and new peers keep waiting.
+
+        A peer sends nothing until it is authenticated, so its first message reaches the next process that binds the
+        port.
+        """
 
     def ask(self, own: Principal, judge: Judge) -> None:
-        """Let `judge` decide who may connect to the doors of `own`."""
+        """Register `judge` to decide which peers may connect to the listeners of `own`."""
         if self._zap is None:
             self._zap = authentication_router(self._context)
-            self._loop.register(self._zap, self._on_asked)
-        self._judges[str(own)] = judge
+            self._loop.register(self._zap, self._on_request)
+        self._callbacks[str(own)] = judge
 
     def close(self) -> None:
-        """Call this after the doors were closed."""
+        """Stop the traffic monitor and close the ZAP socket. Call this after closing the listeners."""
         self.inbound.close()
         if self._zap is not None:
             self._loop.unregister(self._zap)
             self._zap.close()
 
-    def _on_asked(self, now: Instant) -> None:
+    def _on_request(self, now: Instant) -> None:
         assert self._zap is not None
         for frames in drain(self._zap):
             if self.is_shut:
                 continue
-            envelope, question = frames[:ENVELOPE_FRAMES], frames[ENVELOPE_FRAMES:]
-            answer = self._answer(question, now)
-            with suppress(zmq.Again):  # the connection in question has ended meanwhile
-                self._zap.send_multipart((*envelope, *answer), zmq.NOBLOCK)
+            envelope, request = frames[:ENVELOPE_FRAMES], frames[ENVELOPE_FRAMES:]
+            reply = self._reply(request, now)
+            with suppress(zmq.Again):  # the peer has disconnected in the meantime
+                self._zap.send_multipart((*envelope, *reply), zmq.NOBLOCK)
 
-    def _answer(self, question: list[bytes], now: Instant) -> tuple[bytes, ...]:
-        """RFC 27: version, request id, domain, address, identity, mechanism, credentials → version, request id,
-        status, text, user id, metadata. The identity is chosen by the peer and proves nothing."""
-        version, request_id, domain, address, _, mechanism, *credentials = question
-        assert (version, mechanism, len(credentials)) == (VERSION, CURVE, 1), "every door speaks CURVE"
-        door, _, own = domain.decode().partition(" ")
-        user_id = self._judges[own](door, credentials[0], address.decode(), now)
+    def _reply(self, request: list[bytes], now: Instant) -> tuple[bytes, ...]:
+        """Return the reply to a ZAP request.
+
+        Request: version, request id, domain, address, identity, mechanism, credentials. Reply: version, request id,
+        status, text, user id, metadata. The identity is ignored, because the peer chooses it.
+        """
+        version, request_id, domain, address, _, mechanism, *credentials = request
+        assert (version, mechanism, len(credentials)) == (VERSION, CURVE, 1), "expected a ZAP 1.0 request with CURVE"
+        listener, _, own = domain.decode().partition(" ")
+        user_id = self._callbacks[own](listener, credentials[0], address.decode(), now)
         if user_id is None:
             return VERSION, request_id, TRY_LATER, b"not allowed", b"", b""
         return VERSION, request_id, b"200", b"OK", user_id.encode(), b""

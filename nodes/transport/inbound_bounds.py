@@ -1,12 +1,13 @@
-"""Ends connections on which more comes in than an honest peer can have under way.
+"""Close connections that deliver more unread data than a well-behaved peer could have in flight.
 
-libzmq bounds the size of a message's parts and the number of whole messages, but it gathers a message of endless parts
-for ever, and a publisher keeps every subscription. The kernel counts what each connection has received. An honest peer
-is held back: what it sent after the last message that was read here fits into the queue of its connection and the
-buffers of the kernel. Heartbeats of ZMTP (PING) are never read here, so what comes as slowly as they do is left out.
+libzmq limits the size of a frame and the number of queued messages. But it buffers a message with endlessly many frames
+without limit, and a publisher stores every subscription. This module therefore checks the kernel's count of bytes
+received per connection. A well-behaved peer is subject to backpressure: everything it sent since its last message was
+read fits in the connection's queue and the kernel's buffers. ZMTP heartbeats (PING) never reach the application, so
+traffic up to their rate is not counted.
 
-It runs in a thread of its own, because libzmq takes in subscriptions within a call of the loop, which does not return
-while they keep coming.
+The check runs in its own thread, because libzmq processes subscriptions inside a call from the event loop, and that
+call does not return while subscriptions keep arriving.
 """
 
 from __future__ import annotations
@@ -29,34 +30,36 @@ from nodes.transport.sockets import Socket, bound_endpoint
 CHECK_S: Final = 1.0
 GROWTH_CHECK_S: Final = 0.25
 GROWTH_BYTES: Final = 1 << 20
-"""The connections are checked every CHECK_S, and sooner if the process has grown by so much within GROWTH_CHECK_S."""
+"""Connections are checked every CHECK_S, or sooner if memory grows by GROWTH_BYTES within GROWTH_CHECK_S."""
 
 SUBSCRIBER_BYTES_MAX: Final = 8 << 10
-"""A handshake takes less than 1 KiB, a subscription less than 100 bytes."""
+"""Inbound limit for subscribers. A handshake takes less than 1 KiB, a subscription less than 100 bytes."""
 
 HEARTBEATS_BYTES_PER_S: Final = 64 << 10
-"""libzmq sends at most one heartbeat in a millisecond, of less than 64 bytes."""
+"""Allowance for ZMTP heartbeats. libzmq sends at most one per millisecond, of less than 64 bytes."""
 
 ENDED_MAX: Final = 10_000
-"""Ended connections that are remembered until they are logged."""
+"""Maximum number of closed connections waiting to be logged."""
 
 _DESCRIPTORS: Final = "/proc/self/fd"
 _MEMORY: Final = Path("/proc/self/statm")
 _KERNEL_MAX: Final = Path("/proc/sys/net/ipv4/tcp_rmem")
 _KERNEL_BYTES: Final = 64 << 20
-"""Taken for what the kernel may buffer of one connection, where it does not say."""
+"""Assumed maximum TCP receive buffer if the kernel setting cannot be read."""
 
 _ENVELOPE_BYTES: Final = 256
-"""Of a message besides its one large frame: an empty frame, and what CURVE and ZMTP add to both."""
+"""Overhead of a message beyond its payload frame: an empty frame, plus CURVE and ZMTP framing for both."""
 
 _UNCOUNTED: Final = 3
-"""Messages that a connection may have under way besides those of a full queue: one read ahead by the socket, one in
-the decoder, one in part."""
+"""Messages in flight beyond a full queue: one prefetched by the socket, one in the decoder, and one partial."""
 
 
 class Watched(Protocol):
-    """A listening socket, as far as it is checked here. `is_read`: it receives more than subscriptions. `heard` holds
-    the descriptors on which a message was read since the last check."""
+    """The interface that the traffic monitor needs from a listener.
+
+    `is_read` is True if the listener receives more than subscriptions. `heard` holds the descriptors from which a
+    message was read since the last check.
+    """
 
     name: str
     socket: Socket
@@ -67,23 +70,23 @@ class Watched(Protocol):
 
 
 class Ended(NamedTuple):
-    """A connection that was ended: at which port, of which address, and of which key as far as it is known."""
+    """A connection closed for exceeding its limit: the listener name, the peer's address, and its owner if known."""
 
     door: str
     address: str
     owner: str | None
 
 
-class _Port(NamedTuple):
-    door: Watched
+class _MonitoredPort(NamedTuple):
+    listener: Watched
     bytes_max: int
     ended: deque[Ended]
 
 
 def unread_bytes_max(socket: Socket) -> int:
-    """The bytes that an honest connection may have received since a message was last read on it."""
+    """Return the most bytes that a well-behaved connection can receive between two reads of a message."""
     messages, frame = int(socket.get(zmq.RCVHWM)), int(socket.get(zmq.MAXMSGSIZE))
-    assert messages > 0 and frame > 0, "a door has bounds"
+    assert messages > 0 and frame > 0, "a listener must set RCVHWM and MAXMSGSIZE"
     return (messages + _UNCOUNTED) * (frame + _ENVELOPE_BYTES) + _kernel_bytes_max()
 
 
@@ -95,40 +98,40 @@ def _kernel_bytes_max() -> int:
 
 
 class InboundBounds:
-    """Checks the connections of one process until `close`."""
+    """Monitor the inbound traffic on all listeners of one process, in a background thread, until `close`."""
 
     def __init__(self) -> None:
-        self._ports: dict[int, _Port] = {}
+        self._ports: dict[int, _MonitoredPort] = {}
         self._accounted: dict[int, int] = {}
         self._checked_s = time.monotonic()
         self._closed = Event()
         self._thread: Thread | None = None
 
     def add(self, door: Watched, ended: deque[Ended]) -> None:
-        """Check the connections to this socket, too, if it listens on TCP. `ended` gets those that were ended."""
+        """Start monitoring a listener, if it uses TCP. Connections that get closed are appended to `ended`."""
         port = _port_of(door.socket)
         if port is not None:
             bytes_max = unread_bytes_max(door.socket) if door.is_read else SUBSCRIBER_BYTES_MAX
-            self._ports = {**self._ports, port: _Port(door, bytes_max, ended)}
+            self._ports = {**self._ports, port: _MonitoredPort(door, bytes_max, ended)}
         if self._thread is None:
             self._thread = Thread(target=self._run, name="inbound bounds", daemon=True)
             self._thread.start()
 
     def drop(self, door: Watched) -> None:
-        """No longer check the connections to this socket."""
-        self._ports = {port: one for port, one in self._ports.items() if one.door is not door}
+        """Stop monitoring a listener."""
+        self._ports = {number: port for number, port in self._ports.items() if port.listener is not door}
 
     def close(self) -> None:
-        """End the thread."""
+        """Stop the background thread."""
         self._closed.set()
         if self._thread is not None:
             self._thread.join()
 
     def check(self) -> None:
-        """End the connections that exceed their bound now."""
+        """Close the connections that currently exceed their limit."""
         ports, heard = self._ports, set[int]()
         for port in ports.values():
-            newly_heard, port.door.heard = port.door.heard, set()
+            newly_heard, port.listener.heard = port.listener.heard, set()
             heard |= newly_heard
         before_s, self._checked_s = self._checked_s, time.monotonic()
         heartbeats_bytes = int((self._checked_s - before_s) * HEARTBEATS_BYTES_PER_S)
@@ -138,14 +141,14 @@ class InboundBounds:
             if received is None:
                 continue
             accounted = before.get(fd, 0)
-            if accounted > received:  # another connection has this descriptor now
+            if accounted > received:  # the descriptor was reused by another connection
                 accounted = 0
             accounted = received if fd in heard else min(accounted + heartbeats_bytes, received)
             self._accounted[fd] = accounted
-            if received - accounted > SUBSCRIBER_BYTES_MAX:  # the least bound of all
+            if received - accounted > SUBSCRIBER_BYTES_MAX:  # the smallest limit of any listener
                 found = ports.get(tcp.local_port(fd) or 0)
                 if found is not None and received - accounted > found.bytes_max:
-                    _end(fd, found)
+                    _disconnect(fd, found)
 
     def _run(self) -> None:
         with _MEMORY.open("rb", buffering=0) as memory:
@@ -156,16 +159,16 @@ class InboundBounds:
                     self.check()
 
 
-def _end(fd: int, port: _Port) -> None:
-    address, owner = tcp.address_of(fd), port.door.owner_of(fd)
+def _disconnect(fd: int, port: _MonitoredPort) -> None:
+    address, owner = tcp.address_of(fd), port.listener.owner_of(fd)
     if tcp.shut(fd, address):
-        port.ended.append(Ended(port.door.name, address, owner))
+        port.ended.append(Ended(port.listener.name, address, owner))
 
 
 def _descriptors() -> Iterable[int]:
     try:
         return map(int, with_reserve(lambda: os.listdir(_DESCRIPTORS)))
-    except OSError:  # no descriptor is left to list them with: at the next check
+    except OSError:  # out of descriptors; retry at the next check
         return ()
 
 

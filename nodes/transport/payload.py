@@ -1,12 +1,14 @@
-"""The payload of a message as it came from a socket."""
+"""The type of a raw message payload received from a socket."""
 
 from __future__ import annotations
 
 from typing import Final, TypeAlias
 
 Payload: TypeAlias = bytes | memoryview
-"""One frame. A large one is not copied before it is read."""
+"""One frame. A large frame is a memoryview, so that it is not copied before it is decoded."""
 
 SMALL_BYTES: Final = 8 << 10
-"""Up to this size a payload is copied, because a view of it would keep all that libzmq received together with it. Its
-structure is then read in a millisecond, which is what one request costs. A larger one may take a hundred."""
+"""Payloads up to this size are copied, because a view would keep libzmq's whole receive buffer alive.
+
+Such a payload is parsed within a millisecond, about the cost of one request. A larger one can take 100 ms.
+"""

@@ -1,4 +1,4 @@
-"""Refusals of peers and of what they say: each counted by door and reason, each logged up to a bound."""
+"""Count refused peers and messages by listener and reason, and log them at a limited rate."""
 
 from __future__ import annotations
 
@@ -13,8 +13,7 @@ from prometheus_client.registry import Collector
 from nodes.process.logs import logger
 
 LOGGED_A_SECOND_MAX: Final = 20
-"""Refusals that are logged one by one. Of further ones in the same second, the number is logged: a flood must not fill
-the disk."""
+"""Refusals logged individually per second. Further ones are logged as a count, so a flood cannot fill the disk."""
 
 UNKNOWN_KEY: Final = "unknown_key"
 WRONG_ROLE: Final = "wrong_role"
@@ -30,37 +29,40 @@ OVERRUN: Final = "overrun"
 REASONS: Final = (
     UNKNOWN_KEY, WRONG_ROLE, NOT_CONFIGURED, REVOKED, IDENTITY, HANDSHAKE, SILENT, LEFT, TOO_MANY, OVERRUN,
 )  # fmt: skip
-"""In this order:
+"""All refusal reasons.
 
-- the key is not allowed;
-- a principal of this kind may not connect to this door;
-- the configuration names no such server;
-- the key is no longer allowed;
-- a message in another's name, or outside its sender's role;
-- an invalid handshake: NULL or PLAIN instead of CURVE, the key of another server, a replay, or bytes that are no ZMTP;
-- no handshake in time;
-- the peer left before its handshake was over;
-- too many connections (nodes.transport.connection_bounds);
-- more came in than an honest peer can have under way (nodes.transport.inbound_bounds), or a message of too many parts.
+unknown_key      the key is not on the allow-list
+wrong_role       this kind of principal may not connect to this listener
+not_configured   the server is not in the configuration
+revoked          the key is no longer allowed
+identity         the message claims another sender, or is not permitted for the sender's role
+handshake        invalid handshake: NULL or PLAIN instead of CURVE, the wrong server key, a replay, or not ZMTP
+silent           the handshake timed out
+left             the peer disconnected during the handshake
+too_many         too many connections (nodes.transport.connection_bounds)
+overrun          too much unread data (nodes.transport.inbound_bounds), or a message with too many frames
 """
 
 
 class Refusals(Collector):
-    """What one process refused. `counts` is by (door, reason). `doors` are all doors of its cluster."""
+    """Prometheus collector for the refusals of one process.
+
+    `doors` names all listeners in the cluster. `counts` is keyed by (listener name, reason).
+    """
 
     def __init__(self, doors: Iterable[str]) -> None:
-        self.counts: Counter[tuple[str, str]] = Counter({(door, reason): 0 for door in doors for reason in REASONS})
+        self.counts: Counter[tuple[str, str]] = Counter({(name, reason): 0 for name in doors for reason in REASONS})
         self._second = 0
         self._logged = 0
         self._not_logged = 0
 
     def add(self, door: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = "") -> None:
-        """Count and log a refusal at `now_us` of the boot clock.
+        """Count and log a refusal at boot time `now_us`.
 
-        address   the peer's; without its port if a key was refused, and nodes.transport.tcp.UNKNOWN_ADDRESS if the peer
-                  had left
-        key       the peer's principal and the fingerprint of its key; the fingerprint alone if the key is not allowed;
-                  None if there is no key
+        address   the peer's address; without the port if its key was refused, and nodes.transport.tcp.UNKNOWN_ADDRESS
+                  if it has already disconnected
+        key       the peer's principal and key fingerprint; only the fingerprint for an unknown key; None if there is no
+                  key
         """
         self.counts[door, reason] += 1
         second = now_us // 1_000_000
@@ -76,10 +78,9 @@ class Refusals(Collector):
             self._not_logged += 1
 
     def collect(self) -> Iterator[Metric]:
-        """For Prometheus."""
         family = CounterMetricFamily(
             "rsm_auth_refused", "Peers and messages refused, by socket and reason.", labels=["socket", "reason"]
         )
-        for (door, reason), count in sorted(self.counts.items()):
-            family.add_metric([door, reason], count)
+        for (listener, reason), count in sorted(self.counts.items()):
+            family.add_metric([listener, reason], count)
         yield family

@@ -1,4 +1,4 @@
-"""Opens a process's sockets anew, with other keys: every port is closed and opened again."""
+"""Close and reopen all sockets of a process after a key change."""
 
 from __future__ import annotations
 
@@ -11,17 +11,19 @@ from nodes.process.logs import logger
 from nodes.process.loop import Sources
 
 REOPEN_WITHIN_S: Final = 10.0
-"""How long to wait for a port that another program took meanwhile."""
+"""How long to wait for a port that another program took while it was closed."""
 
 TRY_AGAIN_S: Final = 0.1
 
 
 def reopen(loop: Sources, close: Callable[[], None], open_: Callable[[], None]) -> None:
-    """Close every socket and open it again. `close` is also called after an `open_` that failed half way, and twice.
+    """Close all sockets and open them again, retrying while a port is in use.
 
-    While a port is taken, the process does nothing else, like a frozen one: a server without ports must not lead.
-    Raises BindFailed after REOPEN_WITHIN_S, so that a supervisor starts the process anew. Everything is closed then.
-    The same holds after a return if the loop is to stop.
+    `close` must be idempotent and must cope with an `open_` that failed halfway. The retries block the whole process on
+    purpose: a server without its ports must not act as primary.
+
+    Raises BindFailed after REOPEN_WITHIN_S, so that a supervisor restarts the process. Returns early if the loop is
+    stopping. In both cases all sockets are left closed.
     """
     close()
     give_up_s = time.monotonic() + REOPEN_WITHIN_S
@@ -35,12 +37,12 @@ def reopen(loop: Sources, close: Callable[[], None], open_: Callable[[], None]) 
                 return
             if time.monotonic() >= give_up_s:
                 raise BindFailed(
-                    f"{error}; the port was given back to change keys, and was still taken {REOPEN_WITHIN_S:g} s later"
+                    f"{error}; the port was released for a key change and was still in use {REOPEN_WITHIN_S:g} s later"
                 ) from None
             if not is_logged:
                 logger().warning("waiting for a port", why=str(error), within_s=REOPEN_WITHIN_S)
                 is_logged = True
             time.sleep(TRY_AGAIN_S)
         else:
-            logger().info("sockets opened anew")
+            logger().info("sockets reopened")
             return

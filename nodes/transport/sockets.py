@@ -1,16 +1,15 @@
-"""Every socket of the project, one function per role, with the options each role was measured to need.
+"""Factories for all ZeroMQ sockets: one function per role, with the options that role was measured to need.
 
-No call on a socket made here blocks: sending and receiving give up at once (zmq.Again), waiting is the
-poll loop's business. A peer that vanished without a word is noticed by the
-kernel's probes. A ROUTER refuses to send to a peer it does not know (EHOSTUNREACH) instead of losing the
-message unseen. It accepts the routing id that a peer asks for, so a door trusts none of them (nodes.transport.door).
+These sockets never block. Sending and receiving fail immediately with zmq.Again, and only the event loop waits. TCP
+keepalive detects peers that disappear without closing the connection. A ROUTER raises EHOSTUNREACH for an unknown peer
+instead of silently dropping the message. It also accepts any routing id that a peer requests, so listeners do not trust
+routing ids (nodes.transport.door).
 
-ZeroMQ's own heartbeats are off. Where a socket's queue is full because its loop is busy, they take the
-connection that is not read for dead, and the process aborts once the queue has room or the peer resets
-(libzmq 4.3.5, assertions `_input_stopped` and `!_io_error`).
+ZeroMQ's own heartbeats are disabled. When a busy event loop lets a socket's queue fill up, they declare the unread
+connection dead, and the process then aborts once the queue has room or the peer resets (libzmq 4.3.5, assertions
+`_input_stopped` and `!_io_error`).
 
-What speaks TCP passes `Security` before it is bound or connected; what stays in this process or on this host (inproc,
-ipc) does not.
+TCP sockets are configured by a `Security` before they are bound or connected. Local sockets (inproc, ipc) are not.
 """
 
 from __future__ import annotations
@@ -32,46 +31,46 @@ from nodes.process.loop import Socket as Socket
 from nodes.transport import roles
 
 MESSAGES_MAX: Final = 10_000
-"""Messages queued for, or from, one peer."""
+"""Default maximum number of messages queued per peer and direction."""
 
 UNREAD_MAX: Final = 32
-"""Of them, unread messages of one client, each of up to MESSAGE_BYTES_MAX. TCP holds back the rest."""
+"""Maximum unread messages per client, each of up to MESSAGE_BYTES_MAX. TCP backpressure delays the rest."""
 
 ANSWERS_MAX: Final = 4_096
-"""Of them, answers that one client has not received: more than it may have requests under way. More are dropped."""
+"""Maximum undelivered replies per client; further ones are dropped. Exceeds the default in-flight limit."""
 
 LAST_ANSWERS_MS: Final = 200
-"""How long answers may still be on their way to clients after the end of a socket."""
+"""How long a closed socket keeps delivering queued replies to clients (ZMQ_LINGER)."""
 
 BATCH_FRAMES_MAX: Final = 64
-"""Commit batches queued for one subscriber; each may have BATCH_BYTES_MAX."""
+"""Maximum commit batches queued per subscriber, each of up to BATCH_BYTES_MAX."""
 
 BEATS_MAX: Final = 256
-"""Beacons or heartbeats queued for one subscriber: old ones are worth nothing."""
+"""Maximum beacons or heartbeats queued per subscriber. It is small because old ones are useless."""
 
 MESSAGE_BYTES_MAX: Final = (1 << 20) + (4 << 10)
-"""A frame of clients: an array of messages, with slack so that the schema refuses what is just too long."""
+"""Maximum size of a client frame: an array of messages, plus slack so that a near miss gets an error reply."""
 
 BATCH_FRAME_BYTES_MAX: Final = BATCH_BYTES_MAX + (64 << 10)
 REPAIR_FRAME_BYTES_MAX: Final = FETCH_BYTES_MAX + BATCH_FRAME_BYTES_MAX
-"""An answer to FETCH may exceed its bound by one batch."""
+"""Maximum size of a reply to FETCH, which may exceed FETCH_BYTES_MAX by one batch."""
 
 BEAT_FRAME_BYTES_MAX: Final = 64 << 10
-"""A beacon, a heartbeat, and whatever a data node says to another's repair port or to the witness."""
+"""Maximum size of a beacon, a heartbeat, or a server's message to a repair port or the witness."""
 
 SUBSCRIPTION_BYTES_MAX: Final = 1 << 10
-"""Size of a frame from a subscriber. The longest honest one is a part of the handshake."""
+"""Maximum size of a frame from a subscriber. The longest valid frame is part of the handshake."""
 
 UNHEARD_MAX: Final = 256
-"""Unread messages of one data node at a repair port or at the witness."""
+"""Maximum unread messages per server at a repair port or at the witness."""
 
 REPAIR_MESSAGES_MAX: Final = BATCH_FRAMES_MAX * 16
 PEERS_MAX: Final = 10_000
-"""New peers about which libzmq asks at one time."""
+"""Maximum number of pending ZAP authentication requests."""
 
 EVENTS_MAX: Final = 100_000
-# EVENT_HANDSHAKE_FAILED_PROTOCOL is not asked for: while libzmq 4.3.5 tells of a byte that was changed on the way it
-# loses sight of the error that it has to act on, and then neither reads that connection any more nor closes it.
+# EVENT_HANDSHAKE_FAILED_PROTOCOL is left out: when libzmq 4.3.5 reports a byte corrupted in transit, it loses the
+# error that it should handle, and then neither reads from that connection nor closes it.
 MONITORED: Final = (
     zmq.EVENT_ACCEPTED
     | zmq.EVENT_DISCONNECTED
@@ -94,87 +93,100 @@ ATTEMPT_EVENTS: Final = (
     | zmq.EVENT_MONITOR_STOPPED
 )
 SOCKETS_MAX: Final = 4_096
-"""Sockets of one principal (a request-reply faculty opens one per transaction)."""
+"""Maximum number of sockets per principal. A request-reply faculty opens one per transaction."""
 
 LIBZMQ_SOCKETS_MAX: Final = 65_535
 
 KEEPALIVE_S: Final = 1
-"""The kernel probes a connection that has been idle for so long, and again after as long."""
+"""Idle time before the first TCP keepalive probe, and the interval between probes."""
 
 KEEPALIVE_PROBES: Final = 3
 UNACKNOWLEDGED_MS: Final = 1_000
-"""A connection is ended if the peer's kernel acknowledges nothing for so long (TCP_MAXRT). The same happens to a peer
-that reads nothing for so long while its buffers are full. What it had not read is lost."""
+"""How long sent data may remain unacknowledged before the connection is closed (TCP_MAXRT).
+
+This also disconnects a peer that reads nothing for this long while its buffers are full. Its unread data is lost.
+"""
 
 CONNECT_TIMEOUT_MS: Final = 500
-"""An attempt to connect is given up after so long without an answer. The kernel repeats a lost one after ever longer
-pauses, in the end half a minute, and a link that works again would have to wait for the next one."""
+"""Timeout of one connection attempt.
+
+Without it, the kernel would retry with a backoff of up to half a minute, which would delay recovery after a link comes
+back.
+"""
 
 RECONNECT_IVL_MS: Final = 50
 RECONNECT_IVL_MAX_MS: Final = 500
 HANDSHAKE_IVL_MS: Final = 1_000
 REBIND_WITHIN_S: Final = 0.5
 REBIND_PAUSE_S: Final = 0.005
-"""libzmq gives a port back some milliseconds after its socket was closed."""
+"""Interval between bind attempts. libzmq releases a port a few milliseconds after its socket is closed."""
 
 _EVENT: Final = struct.Struct("=hi")
 _monitors: Final = count()
-"""libzmq gives the name of one back a moment after its socket was closed: none is used twice."""
+"""Counter for monitor endpoint names. Names are never reused, because libzmq releases them with a delay."""
 
 Context = zmq.Context[Socket]
 AnyContext = TypeVar("AnyContext", bound="zmq.Context[Any]")
 
 
 class Security(Protocol):
-    """How a process secures its sockets, before they are bound or connected (nodes.transport.curve)."""
+    """Interface for securing a socket before it is bound or connected (see nodes.transport.curve)."""
 
     def listen(self, socket: Socket, door: str) -> None:
-        """Prepare a socket that will be bound; `door` is its name in nodes.transport.roles."""
+        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.roles."""
         ...
 
     def call(self, socket: Socket, peer: Principal) -> None:
-        """Prepare a socket that will be connected to `peer`, and to no other process in its place."""
+        """Configure a socket before connecting it to `peer`, so that no other process can impersonate the peer."""
         ...
 
 
 def libzmq_version() -> str:
-    """Of the library underneath, such as `4.3.5`."""
+    """Return the version of libzmq, such as `4.3.5`."""
     return zmq.zmq_version()
 
 
 _THREADS: Final = 2
 _OWN_THREAD: Final = 0b01
 _CLIENTS_THREAD: Final = 0b10
-"""Which of libzmq's threads serve a socket, as bits. Clients' connections have one to themselves, so that messages
-between servers do not wait behind a client's flood. A socket has one thread alone (nodes.transport.door_watch)."""
+"""Affinity masks for libzmq's I/O threads.
+
+Client connections have their own thread, so that a flood from a client does not delay messages between servers. Each
+socket must use exactly one thread, which nodes.transport.door_watch relies on.
+"""
 
 
 def context(principals: int = 1) -> Context:
-    """One for each process, in which several `principals` may live. Terminating it waits for clients to take their last
-    answers, and for no other peer."""
+    """Create the ZeroMQ context for a process that hosts the given number of principals.
+
+    Terminating the context waits briefly for replies to reach clients, and for no other peer.
+    """
     return prepared(zmq.Context(io_threads=_THREADS), principals)
 
 
 def prepared(made: AnyContext, principals: int = 1) -> AnyContext:
-    """A new context of any kind, with room for the sockets of so many principals."""
+    """Configure a new context of any kind with enough sockets for the given number of principals."""
     _seed()
     made.set(zmq.MAX_SOCKETS, min(SOCKETS_MAX * principals, LIBZMQ_SOCKETS_MAX))
     return made
 
 
 def _seed() -> None:
-    """Seed rand(), because libzmq 4.3.5 does not. A ROUTER gives its peers consecutive routes, of which rand() draws
-    the first. A peer that asks for a route before it is given to another one ends the process (docs/security.md)."""
+    """Seed the C library's rand(), which libzmq 4.3.5 uses without seeding.
+
+    A ROUTER assigns consecutive routing ids, starting at a value from rand(). A peer that claims an id before it is
+    assigned to another peer crashes the process (docs/security.md).
+    """
     ctypes.CDLL(None).srand(ctypes.c_uint(int.from_bytes(os.urandom(4))))
 
 
 _LAST: Final = int(zmq.NOBLOCK)
 _MORE: Final = int(zmq.NOBLOCK | zmq.SNDMORE)
-"""Plain numbers: to join two of zmq's flags takes longer than to send a frame."""
+"""Precomputed as plain integers, because combining two of pyzmq's flags takes longer than sending a frame."""
 
 
 def send_parts(socket: Socket, *parts: bytes) -> None:
-    """One message of several frames, at once or not at all: raises zmq.Again."""
+    """Send a multipart message without blocking. Raises zmq.Again, with nothing sent, if it cannot be queued."""
     send = super(zmq.Socket, socket).send
     for part in parts[:-1]:
         send(part, _MORE)
@@ -185,7 +197,7 @@ def send_parts(socket: Socket, *parts: bytes) -> None:
 
 
 def request_router(context: Context, endpoint: str, security: Security, door: str = roles.REQUESTS) -> Socket:
-    """A door for clients, who may be DEALER or REQ: a server's, or that of another process by its name."""
+    """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.AFFINITY, _CLIENTS_THREAD)
     router.set(zmq.RCVHWM, UNREAD_MAX)
@@ -199,42 +211,49 @@ def request_router(context: Context, endpoint: str, security: Security, door: st
 def request_dealer(
     context: Context, endpoint: str, peer: Principal, security: Security, messages_max: int = MESSAGES_MAX
 ) -> Socket:
-    """A client's lasting connection to one process, which keeps so many messages each way. While there is none a send
-    is refused (zmq.Again) rather than queued for a server that may be dead."""
+    """Connect a long-lived client DEALER that queues up to `messages_max` messages in each direction.
+
+    While it is disconnected, sending raises zmq.Again instead of queuing for a server that may be dead.
+    """
     return _dealer(context, endpoint, peer, security, messages_max, MESSAGE_BYTES_MAX)
 
 
 def request_req(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
-    """A fresh connection for one transaction. It may be sent on before it stands: closing it is the
-    way to give up. It takes one answer a request, so a retry needs a new one."""
+    """Connect a new REQ socket for one transaction.
+
+    A request can be sent before the connection is established; close the socket to cancel it. REQ requires one reply
+    per request, so a retry needs a new socket.
+    """
     return _connected(_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
 def request_line(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
-    """A connection for many requests in their order. It may be sent on before it stands, as `request_req`."""
+    """Connect a DEALER for pipelined, ordered requests. They can be sent before the connection is established."""
     return _connected(_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
 def watched_req(context: Context, endpoint: str, peer: Principal, security: Security) -> tuple[Socket, Socket]:
-    """The same, and its monitor (ATTEMPT_EVENTS), from before its first connection until after its last. After the
-    socket was closed, the monitor reports its own end."""
+    """Connect a REQ socket like `request_req`, and return it with a monitor socket for ATTEMPT_EVENTS.
+
+    The monitor covers the socket's whole lifetime, and reports EVENT_MONITOR_STOPPED after the socket is closed.
+    """
     req = _socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     events = monitor(context, req, ATTEMPT_EVENTS)
     return _connected(req, endpoint, peer, security), events
 
 
-# --- the pool of workers: Unix sockets in a directory of its own user
+# --- worker pool: Unix sockets in a directory private to the process's user
 
 
 def worker_router(context: Context, endpoint: str) -> Socket:
-    """The broker's side of its pool of workers."""
+    """Bind the broker's socket for its worker pool."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     return _bound(router, endpoint)
 
 
 def worker_dealer(context: Context, endpoint: str) -> Socket:
-    """A worker's side: it announces itself as ready and takes one request at a time."""
+    """Connect a worker to its broker. The worker announces that it is ready and takes one request at a time."""
     dealer = _socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     dealer.connect(endpoint)
     return dealer
@@ -244,32 +263,32 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 
 
 def heartbeat_pub(context: Context, endpoint: str, security: Security) -> Socket:
-    """A server's heartbeats, for clients."""
+    """Bind the socket that publishes a server's heartbeats to clients."""
     return _pub(context, endpoint, roles.HEARTBEATS, security, BEATS_MAX)
 
 
 def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: Security) -> Socket:
-    """Listens to one server's heartbeats that begin with `topic`."""
+    """Subscribe to one server's heartbeats that start with `topic`."""
     return _sub(context, endpoint, topic, peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
 def batch_pub(context: Context, endpoint: str, security: Security) -> Socket:
-    """The primary's stream of commit batches. It may drop: gaps are seen and repaired."""
+    """Bind the socket that publishes the primary's commit batches. Backups detect and repair dropped ones."""
     return _pub(context, endpoint, roles.BATCHES, security, BATCH_FRAMES_MAX)
 
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
-    """A backup's end of the stream."""
+    """Subscribe to a primary's commit batches."""
     return _sub(context, endpoint, b"", peer, security, BATCH_FRAMES_MAX, BATCH_FRAME_BYTES_MAX)
 
 
 def beacon_pub(context: Context, endpoint: str, security: Security) -> Socket:
-    """The primary's beacons, apart from the batches so that a large one never delays them."""
+    """Bind the socket that publishes the primary's beacons. It is separate so that large batches cannot delay them."""
     return _pub(context, endpoint, roles.BEACONS, security, BEATS_MAX)
 
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
-    """A backup's end of the beacons."""
+    """Subscribe to a primary's beacons."""
     return _sub(context, endpoint, b"", peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
@@ -277,22 +296,22 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Secur
 
 
 def repair_router(context: Context, endpoint: str, security: Security) -> Socket:
-    """The primary's side of acknowledgements and repair."""
+    """Bind the primary's socket for acknowledgements and repair requests."""
     return _router(context, endpoint, roles.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
 def repair_dealer(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
-    """A backup's side of acknowledgements and repair."""
+    """Connect a backup to the primary's socket for acknowledgements and repair requests."""
     return _dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
 
 
 def witness_router(context: Context, endpoint: str, security: Security) -> Socket:
-    """The witness's door for data nodes."""
+    """Bind the socket on which the witness listens to servers."""
     return _router(context, endpoint, roles.WITNESS, security, MESSAGES_MAX)
 
 
 def witness_dealer(context: Context, endpoint: str, security: Security) -> Socket:
-    """A data node's connection to the witness. Nothing is queued for a witness that is away."""
+    """Connect a server to the witness. Nothing is queued while the witness is unreachable."""
     return _dealer(context, endpoint, WITNESS, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
@@ -300,13 +319,16 @@ def witness_dealer(context: Context, endpoint: str, security: Security) -> Socke
 
 
 def authentication_router(context: Context) -> Socket:
-    """Where libzmq asks about every new peer (ZAP). Raises BindFailed if this context has one already."""
+    """Bind the socket that receives libzmq's ZAP requests. Raises BindFailed if the context already has one."""
     return _bound(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 
 
 def monitor(context: Context, watched: Socket, reported: int = MONITORED) -> Socket:
-    """A socket with events of the connections of `watched`, by default those of a socket that listens. libzmq stops
-    while it is full, so it has room for the events of many turns. Call `disable_monitor` before `watched` is closed."""
+    """Return a socket that receives the connection events of `watched`, by default those of a listener.
+
+    libzmq blocks while this socket is full, so its queue holds the events of many loop iterations. Call
+    `disable_monitor` before closing `watched`.
+    """
     endpoint = f"inproc://monitor-{next(_monitors)}"
     watched.monitor(endpoint, reported)
     events = _socket(context, zmq.PAIR, EVENTS_MAX, BEAT_FRAME_BYTES_MAX)
@@ -315,48 +337,48 @@ def monitor(context: Context, watched: Socket, reported: int = MONITORED) -> Soc
 
 
 def event_of(frames: list[bytes]) -> tuple[int, int]:
-    """The event that a monitor reports, and its value."""
+    """Decode a monitor message into (event, value)."""
     event, value = _EVENT.unpack(frames[0])
     return event, value
 
 
-# --- how each is made
+# --- shared construction
 
 
 def _socket(context: Context, kind: int, messages_max: int, frame_bytes_max: int) -> Socket:
-    made: Socket = context.socket(kind)
-    made.set(zmq.LINGER, 0)
-    made.set(zmq.AFFINITY, _OWN_THREAD)
-    made.set(zmq.SNDTIMEO, 0)
-    made.set(zmq.RCVTIMEO, 0)
-    made.set(zmq.SNDHWM, messages_max)
-    made.set(zmq.RCVHWM, messages_max)
-    made.set(zmq.MAXMSGSIZE, frame_bytes_max)
-    made.set(zmq.TCP_KEEPALIVE, 1)
-    made.set(zmq.TCP_KEEPALIVE_IDLE, KEEPALIVE_S)
-    made.set(zmq.TCP_KEEPALIVE_INTVL, KEEPALIVE_S)
-    made.set(zmq.TCP_KEEPALIVE_CNT, KEEPALIVE_PROBES)
-    made.set(zmq.TCP_MAXRT, UNACKNOWLEDGED_MS)
-    made.set(zmq.CONNECT_TIMEOUT, CONNECT_TIMEOUT_MS)
-    made.set(zmq.RECONNECT_IVL, RECONNECT_IVL_MS)
-    made.set(zmq.RECONNECT_IVL_MAX, RECONNECT_IVL_MAX_MS)
-    made.set(zmq.HANDSHAKE_IVL, HANDSHAKE_IVL_MS)
-    return made
+    socket: Socket = context.socket(kind)
+    socket.set(zmq.LINGER, 0)
+    socket.set(zmq.AFFINITY, _OWN_THREAD)
+    socket.set(zmq.SNDTIMEO, 0)
+    socket.set(zmq.RCVTIMEO, 0)
+    socket.set(zmq.SNDHWM, messages_max)
+    socket.set(zmq.RCVHWM, messages_max)
+    socket.set(zmq.MAXMSGSIZE, frame_bytes_max)
+    socket.set(zmq.TCP_KEEPALIVE, 1)
+    socket.set(zmq.TCP_KEEPALIVE_IDLE, KEEPALIVE_S)
+    socket.set(zmq.TCP_KEEPALIVE_INTVL, KEEPALIVE_S)
+    socket.set(zmq.TCP_KEEPALIVE_CNT, KEEPALIVE_PROBES)
+    socket.set(zmq.TCP_MAXRT, UNACKNOWLEDGED_MS)
+    socket.set(zmq.CONNECT_TIMEOUT, CONNECT_TIMEOUT_MS)
+    socket.set(zmq.RECONNECT_IVL, RECONNECT_IVL_MS)
+    socket.set(zmq.RECONNECT_IVL_MAX, RECONNECT_IVL_MAX_MS)
+    socket.set(zmq.HANDSHAKE_IVL, HANDSHAKE_IVL_MS)
+    return socket
 
 
-def _router(context: Context, endpoint: str, door: str, security: Security, answers_max: int) -> Socket:
+def _router(context: Context, endpoint: str, listener: str, security: Security, answers_max: int) -> Socket:
     router = _socket(context, zmq.ROUTER, answers_max, BEAT_FRAME_BYTES_MAX)
     router.set(zmq.RCVHWM, UNHEARD_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
-    security.listen(router, door)
+    security.listen(router, listener)
     return _bound(router, endpoint)
 
 
-def _pub(context: Context, endpoint: str, door: str, security: Security, messages_max: int) -> Socket:
-    """It publishes as a PUB does, and its subscriptions can be read: so its door knows the peers."""
+def _pub(context: Context, endpoint: str, listener: str, security: Security, messages_max: int) -> Socket:
+    """Bind an XPUB socket. Unlike PUB, it exposes subscriptions, from which the listener identifies its peers."""
     pub = _socket(context, zmq.XPUB, messages_max, SUBSCRIPTION_BYTES_MAX)
     pub.set(zmq.XPUB_VERBOSE, 1)
-    security.listen(pub, door)
+    security.listen(pub, listener)
     return _bound(pub, endpoint)
 
 
@@ -378,7 +400,7 @@ def _sub(
 
 
 def _bound(socket: Socket, endpoint: str) -> Socket:
-    """Bind it. An endpoint that this process has just given back is free a moment later."""
+    """Bind the socket, retrying briefly in case this process has only just released the endpoint."""
     deadline_s = time.monotonic() + REBIND_WITHIN_S
     while True:
         try:
@@ -399,16 +421,16 @@ def _connected(socket: Socket, endpoint: str, peer: Principal, security: Securit
 
 
 def call_again(socket: Socket) -> str:
-    """Connect a socket anew to its endpoint. Gives that endpoint."""
+    """Disconnect and reconnect a socket, and return its endpoint."""
     endpoint = bound_endpoint(socket)
-    with suppress(zmq.ZMQError):  # libzmq knows of no such connection any more
+    with suppress(zmq.ZMQError):  # libzmq has already dropped the connection
         socket.disconnect(endpoint)
     socket.connect(endpoint)
     return endpoint
 
 
 def bound_endpoint(socket: Socket) -> str:
-    """The endpoint of a bound socket, with the port that was drawn for `*`, or of a connected one."""
+    """Return the endpoint that a socket is bound or connected to, with a `*` port resolved."""
     endpoint = socket.get(zmq.LAST_ENDPOINT)
     assert isinstance(endpoint, bytes)
     return endpoint.rstrip(b"\0").decode()

@@ -1,7 +1,7 @@
-"""What the kernel knows of libzmq's connections, by descriptor, and how to end one.
+"""Inspect and shut down libzmq's TCP connections by file descriptor.
 
-A descriptor may belong to another connection by the time of a call here, because libzmq closes and opens connections in
-a thread of its own. Reading from the wrong one does no harm. `shut` compares the peer's address first.
+libzmq opens and closes connections in its own thread, so a descriptor may have been reused by the time these functions
+run. Inspecting the wrong connection is harmless, and `shut` verifies the peer's address first.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from typing import Final
 from es.descriptors import with_reserve
 
 UNKNOWN_ADDRESS: Final = "?"
-"""The address of a peer that left before the kernel was asked."""
+"""Placeholder address for a peer that disconnected before its address was looked up."""
 
 _RECEIVED: Final = struct.Struct("=8x96x24xQ")
-"""tcpi_bytes_received in struct tcp_info of linux/tcp.h: after 8 bytes, 24 numbers of 4 bytes, and 3 of 8."""
+"""Offset of tcpi_bytes_received in struct tcp_info (linux/tcp.h): after 8 u8, 24 u32 and 3 u64 fields."""
 
 
 def address_of(fd: int) -> str:
-    """The address of its peer, as `host:port`."""
+    """Return the peer's address as `host:port`, or UNKNOWN_ADDRESS."""
     try:
         peer = _borrow(fd)
     except OSError:
@@ -35,7 +35,7 @@ def address_of(fd: int) -> str:
 
 
 def local_port(fd: int) -> int | None:
-    """The port at our end; None if there is no such connection."""
+    """Return the connection's local port, or None if the descriptor is not a connection."""
     try:
         peer = _borrow(fd)
     except OSError:
@@ -49,7 +49,7 @@ def local_port(fd: int) -> int | None:
 
 
 def received_bytes(fd: int) -> int | None:
-    """What a TCP connection has received since it began, read or not; None if there is no such connection."""
+    """Return the total bytes received on a TCP connection, read or not, or None if there is no connection."""
     try:
         peer = _borrow(fd)
     except OSError:
@@ -64,7 +64,7 @@ def received_bytes(fd: int) -> int | None:
 
 
 def shut(fd: int, address: str) -> bool:
-    """End the connection to that address, if it is there; libzmq closes it."""
+    """Shut down the connection if its peer is `address`, and return whether it did. libzmq closes the descriptor."""
     try:
         with tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, with_reserve(lambda: os.dup(fd))) as peer:
             if _peer_of(peer) != address:
@@ -76,8 +76,10 @@ def shut(fd: int, address: str) -> bool:
 
 
 def _borrow(fd: int) -> tcp.socket:
-    """A socket object for a call to the kernel; detach it afterwards. Any family will do: giving one saves Python from
-    looking it up. Raises OSError if the descriptor is no socket."""
+    """Wrap a descriptor in a socket object, which the caller must detach. Raises OSError for a non-socket.
+
+    The address family does not matter; passing one saves Python from looking it up.
+    """
     return tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, fd)
 
 

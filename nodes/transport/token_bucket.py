@@ -1,4 +1,4 @@
-"""A token bucket limits a rate: so many tokens a second, and a burst of so many at once. Pure: time is an argument."""
+"""Token bucket rate limiter. It reads no clock; the caller passes the time."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ _MICRO = 1_000_000
 
 
 class TokenBucket:
-    """Full at first. It counts in millionths of a token."""
+    """A bucket of `burst` tokens that starts full and refills at `per_s` tokens per second.
+
+    The level is stored in millionths of a token.
+    """
 
     __slots__ = ("_at_us", "_burst_micro", "_level_micro", "_per_s")
 
@@ -16,16 +19,16 @@ class TokenBucket:
         self._at_us = now_us
 
     def available(self, now_us: int) -> int:
-        """Whole tokens at boot time `now_us`. A clock that goes back adds none."""
+        """Return the number of whole tokens at boot time `now_us`. A clock that goes backward adds none."""
         if now_us > self._at_us:
             self._level_micro = min(self._burst_micro, self._level_micro + (now_us - self._at_us) * self._per_s)
             self._at_us = now_us
         return self._level_micro // _MICRO
 
     def take(self, tokens: int) -> None:
-        """Take so many. If the bucket has fewer, it is in debt, and refills from there."""
+        """Remove tokens. The level may become negative, and then refills from there."""
         self._level_micro -= tokens * _MICRO
 
     def ready_us(self, tokens: int = 1) -> int:
-        """Boot time in µs at which the bucket has so many."""
+        """Return the boot time in µs at which `tokens` tokens are available."""
         return self._at_us + max(0, -(-(tokens * _MICRO - self._level_micro) // self._per_s))

@@ -405,8 +405,8 @@ def test_what_is_ready_for_a_revoked_session_is_not_said_and_counted(house: Hous
 
 def test_a_session_with_the_descriptor_of_one_that_ended_is_answered(house: House) -> None:
     """Though the end of that one is told of after what this one has said was read."""
-    assert house.door._watch is not None
-    house.loop.unregister(house.door._watch.events)
+    assert house.door._monitor is not None
+    house.loop.unregister(house.door._monitor.events)
     first, session = house.heard(FACULTY, b"first")
     first.close()
     house.turn_until(lambda: ended(house, session))
@@ -414,7 +414,7 @@ def test_a_session_with_the_descriptor_of_one_that_ended_is_answered(house: Hous
     while other.fd != session.fd:  # a lower one may be free, too, or the peer itself has taken this one
         second.close()
         second, other = house.heard(FACULTY, b"another")
-    house.loop.register(house.door._watch.events, house.door._watch.on_ready)
+    house.loop.register(house.door._monitor.events, house.door._monitor.on_ready)
     assert house.door.send(house.received[-1].session, b"", b"answer") is None
     house.turn_until(lambda: second.poll(1))
 
@@ -424,8 +424,8 @@ def test_who_is_read_after_the_end_of_his_connection_is_heard_and_not_answered(h
     peer = house.call(FACULTY)
     house.say(peer, b"", b"last words")
     house.turn_until(lambda: house.door.socket.poll(1))
-    assert house.door._watch is not None
-    watch = house.door._watch
+    assert house.door._monitor is not None
+    watch = house.door._monitor
     house.turn_until(lambda: watch._open)
     (fd,) = watch._open
     peer.close()
@@ -466,7 +466,7 @@ def test_without_security_everybody_is_let_in_and_nobody_is_known(tmp_path: Path
 
 def test_a_key_that_is_let_in_besides_ends_no_connection(house: House) -> None:
     """Nor one on which nothing was read yet: whoever asks once and waits would wait in vain."""
-    quiet, watch = house.call(FACULTY), house.door._watch
+    quiet, watch = house.call(FACULTY), house.door._monitor
     assert watch is not None
     house.turn_until(lambda: quiet.poll(1, zmq.POLLOUT))
     events = sockets.monitor(house._strangers, quiet, zmq.EVENT_DISCONNECTED)

@@ -173,7 +173,7 @@ def test_a_port_that_somebody_else_has_for_a_while_is_waited_for(
     thieves(running, attempts=2)
     rotate_keys(running.config.keys, running.own, keep_old=False)
     with capture_logs() as said:
-        turn_until(running, lambda: "sockets opened anew" in [one["event"] for one in said])
+        turn_until(running, lambda: "sockets reopened" in [one["event"] for one in said])
     (waits,) = [one for one in said if one["event"] == "waiting for a port"]
     assert waits["why"].startswith(f"cannot listen on {running.endpoint}: Address already in use")
     with tcp.create_connection(("127.0.0.1", int(running.endpoint.rpartition(":")[2])), 5):
@@ -192,7 +192,7 @@ def test_a_port_that_stays_taken_ends_the_process_in_one_sentence_and_gives_ever
         turn_until(running, lambda: False)
     said = str(ended.value)
     assert said.startswith(f"cannot listen on {running.endpoint}: Address already in use")
-    assert said.endswith("; the port was given back to change keys, and was still taken 0 s later")
+    assert said.endswith("; the port was released for a key change and was still in use 0 s later")
 
 
 def test_who_is_told_to_stop_waits_for_no_port(running: Running, thieves: Callable[..., Thief]) -> None:
