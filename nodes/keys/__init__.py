@@ -1,1 +1,1 @@
-"""Keys and their principals: the files of keys, the allow-list, and the keys that sign checkpoints."""
+"""Key management: principals, key files, the allow-list, and the keys that sign checkpoints."""

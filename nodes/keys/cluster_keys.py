@@ -1,12 +1,13 @@
-"""Makes, allows, revokes and replaces the keys of a cluster, so that a crash between two steps does no harm.
+"""Create, allow, revoke and rotate the keys of a cluster in a crash-safe way.
 
-To replace a key:
+A key is rotated in four steps:
 
-1. The new secret key is stored beside the old one. 2. Its public half is put on the allow-list. From now on its owner
-uses it, and peers expect it (nodes.keys.secret_keys). 3. It takes the place of the old secret key. 4. The old public
-half is removed.
+1. Store the new secret key next to the old one.
+2. Add its public key to the allow-list. From this point the owner uses it and peers expect it (nodes.keys.secret_keys).
+3. Replace the old secret key with the new one.
+4. Remove the old public key.
 
-After each step, the owner has the key that others expect. Only one process at a time changes the keys
+After every step, the owner uses the key that its peers expect. A lock allows only one process at a time to change keys
 (nodes.keys.keys_lock).
 """
 
@@ -45,12 +46,17 @@ from nodes.keys.secret_keys import (
 )
 
 LOCAL = (Principal("operator", "local"), Principal("auditor", "local"))
-"""The principals of commands on this host."""
+"""The default principals for commands run on this host."""
 
 
 class Rotated(NamedTuple):
-    """`public` is the new key, and the others are fingerprints. `former`: of the old key; None: its file was damaged,
-    and several keys could have been it. `ended`: of revoked keys. `others`: of keys that are still allowed."""
+    """The result of a key rotation.
+
+    public   the new public key
+    former   the fingerprint of the old key; None if its file was damaged and the key could not be identified
+    ended    the fingerprints of the revoked keys
+    others   the fingerprints of the principal's other keys that are still allowed
+    """
 
     public: PublicKeys
     former: str | None
@@ -59,69 +65,81 @@ class Rotated(NamedTuple):
 
 
 def nodes_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """The servers of a cluster, and its witness."""
-    return (*(server(one.name) for one in config.servers), WITNESS)
+    """Return the principals of a cluster's servers and witness."""
+    return (*(server(node.name) for node in config.servers), WITNESS)
 
 
 def make_missing(directory: Path, owners: Collection[Principal]) -> None:
-    """Make and allow keys for each of these principals that has none.
+    """Create and allow keys for each of the given principals that has none.
 
-    These get no new key:
+    A principal is skipped if it:
 
-    - a principal with a secret key on this host, allowed or not;
-    - a principal with an allowed key: its secret key is on another host;
-    - a revoked principal.
+    - has a secret key on this host, allowed or not;
+    - has an allowed key, which means that its secret key is on another host;
+    - was revoked.
 
-    Raises KeysError, OSError.
+    Raises KeysError or OSError.
     """
-    if not _lacking(directory, owners):
+    if not _without_keys(directory, owners):
         return
     with changing(directory):
         allowed = AllowList(directory)
-        for owner in _lacking(directory, owners):
+        for owner in _without_keys(directory, owners):
             _make(directory, owner, allowed)
 
 
 def not_let_in(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
-    """The principals without an allowed key on this host. Processes that need them wait."""
+    """Return the principals that have no allowed key on this host. Processes that depend on them wait."""
     allowed = AllowList(directory)
     return tuple(owner for owner in owners if allowed.newest(owner) is None)
 
 
 def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
-    """Make keys for a principal that has no secret key on this host. Without `let_in` the key is not allowed here: its
-    public half is to be carried to other hosts. Raises KeysError, OSError."""
+    """Create keys for a principal that has no secret key on this host. Raises KeysError or OSError.
+
+    If `let_in` is False, the key is not added to the local allow-list; its public file is stored for copying to other
+    hosts.
+    """
     with changing(directory):
         if has_secret(directory, owner):
-            raise KeysError(f"{owner} has keys in {secret_path(directory, owner)} already: rotate them")
+            path = secret_path(directory, owner)
+            raise KeysError(f"{owner} already has keys in {path}; use `aulario keys rotate` to replace them")
         return _make(directory, owner, AllowList(directory), let_in=let_in)
 
 
 def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> Rotated:
-    """Replace a principal's keys, also damaged ones. The new key is allowed here. The old one is revoked, unless
-    `keep_old`: then a copy of it elsewhere goes on working. Raises KeysError, OSError."""
+    """Replace a principal's keys, even damaged ones, and allow the new key. Raises KeysError or OSError.
+
+    The old key is revoked unless `keep_old` is set, in which case copies of it on other hosts keep working.
+    """
     with changing(directory):
-        former = _former(directory, owner)
+        former = _current_fingerprint(directory, owner)
         public = _make(directory, owner, AllowList(directory))
         ended = () if keep_old or former is None else remove_allowed(directory, owner, former)
-        others = tuple(one for one in _let_in(directory, owner) if one != public.fingerprint)
+        others = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
         return Rotated(public, former, ended, others)
 
 
 def allow_key(directory: Path, public: PublicKeys) -> tuple[str, ...]:
-    """Allow a key that was made elsewhere. Gives the fingerprints of the principal's other allowed keys. Raises
-    KeysError, also if the key belongs to another principal already, and OSError."""
+    """Allow a key created on another host, and return the fingerprints of the principal's other allowed keys.
+
+    Raises OSError or KeysError, the latter also if the key already belongs to another principal.
+    """
     with changing(directory):
         holder = AllowList(directory).principal_of(public.curve)
         if holder not in (None, public.principal):
-            raise KeysError(f"key {public.fingerprint} is let in as {holder}: it cannot be {public.principal} as well")
+            raise KeysError(
+                f"cannot allow key {public.fingerprint} for {public.principal}: it already belongs to {holder}"
+            )
         save_allowed(directory, public)
-        return tuple(one for one in _let_in(directory, public.principal) if one != public.fingerprint)
+        return tuple(key for key in _allowed_fingerprints(directory, public.principal) if key != public.fingerprint)
 
 
 def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
-    """Revoke a principal's keys, or only the one with that fingerprint. Gives the fingerprints of the revoked keys.
-    Raises KeysError, OSError."""
+    """Revoke all keys of a principal, or only the one with `fingerprint`, and return their fingerprints.
+
+    Raises KeysError or OSError.
+    """
     if not directory.exists():
         return ()
     with changing(directory):
@@ -129,23 +147,26 @@ def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = Non
         return remove_allowed(directory, owner, fingerprint)
 
 
-def _lacking(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
+def _without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
     known = {name for name, _ in allowed_files(directory)}
-    once = dict.fromkeys(owners)
-    without = [owner for owner in once if file_name(owner) not in known and not has_secret(directory, owner)]
+    unique = dict.fromkeys(owners)
+    without = [owner for owner in unique if file_name(owner) not in known and not has_secret(directory, owner)]
     return [owner for owner in without if not has_revoked(directory, owner)]
 
 
-def _let_in(directory: Path, owner: Principal) -> tuple[str, ...]:
-    return tuple(one for name, one in allowed_files(directory) if name == file_name(owner))
+def _allowed_fingerprints(directory: Path, owner: Principal) -> tuple[str, ...]:
+    return tuple(key for name, key in allowed_files(directory) if name == file_name(owner))
 
 
-def _former(directory: Path, owner: Principal) -> str | None:
-    """The fingerprint of the key that a principal has here. Raises KeysError if there is none."""
+def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
+    """Return the fingerprint of the principal's current key on this host. Raises KeysError if it has none.
+
+    Return None if the key file is damaged and the key cannot be identified.
+    """
     try:
         return exposed_secret(directory, owner).public.fingerprint
     except KeysDamaged:
-        candidates = _let_in(directory, owner)
+        candidates = _allowed_fingerprints(directory, owner)
         return legible_fingerprint(directory, owner) or (candidates[0] if len(candidates) == 1 else None)
 
 
@@ -158,15 +179,17 @@ def _make(directory: Path, owner: Principal, allowed: AllowList, *, let_in: bool
     settle_secret(directory, owner)
     stage_secret(directory, keys)
     try:
-        save_allowed(directory, keys.public)  # from now on its owner uses it, and peers expect it
+        save_allowed(directory, keys.public)  # the commit point: the owner and its peers switch to the new key
     finally:
         settle_secret(directory, owner)
     return keys.public
 
 
 def _created_after(newest: PublicKeys | None) -> str:
-    """The present time, or one second after the principal's newest key if the clock was set back: peers use the
-    newest."""
+    """Return the creation time for a new key: now, but at least one second after the newest existing key.
+
+    Peers use the newest key, so the order must hold even if the clock was set back.
+    """
     now = datetime.now(UTC)
     if newest is not None:
         now = max(now, datetime.fromisoformat(newest.created) + timedelta(seconds=1))

@@ -1,4 +1,4 @@
-"""The allow-list of a process, which follows changes on disk. All principals in the process share it."""
+"""A process's allow-list, reloaded when it changes on disk and shared by all principals in the process."""
 
 from __future__ import annotations
 
@@ -11,52 +11,57 @@ from nodes.keys.public_keys import allowed_directory
 from nodes.process.logs import logger
 
 CHECK_US: Final = 250_000
-"""How often the directory of keys is checked. A connection with a revoked key lasts about so long."""
+"""Interval between checks of the key directory. A connection survives the revocation of its key about this long."""
 
 WHOLE_CHECK_S: Final = 2.0
-"""How often every file is checked, although the directory has not changed."""
+"""Interval between checks of every file while the directory itself is unchanged."""
 
 AGAIN_S: Final = 0.1
-"""After a change, every file is checked once more after so long: the kernel gives the same time to changes within a few
-milliseconds."""
+"""Delay before all files are rechecked after a change.
+
+Changes made within a few milliseconds of each other can get the same timestamp from the kernel.
+"""
 
 
 class FollowedKeys:
-    """`changes` counts changes of the allowed keys. `revocations` has the kinds of principals that lost a key, in the
-    order of the changes.
+    """Keep an allow-list up to date with the files on disk.
 
-    Changes by `aulario keys` change the directory, and are found by the next `refresh`. A file that is overwritten in
-    place, or new permissions, are found within WHOLE_CHECK_S: checking every file costs more."""
+    `changes` counts the changes to the allowed keys. `revocations` lists the kinds of principal that lost a key, oldest
+    first.
+
+    `aulario keys` modifies the directory itself, so the next `refresh` detects its changes. A file overwritten in place
+    or a change of permissions is detected within WHOLE_CHECK_S, because checking every file is more expensive.
+    """
 
     def __init__(self, directory: Path) -> None:
         self.allow_list = AllowList(directory)
         self.changes = 0
         self.revocations: list[str] = []
         self._allowed = allowed_directory(directory)
-        self._directory_seen: tuple[int, ...] | None = None
+        self._directory_state: tuple[int, ...] | None = None
         self._next_check_s = 0.0
         self._problems: tuple[str, ...] = ()
         self._log_problems()
 
     def refresh(self) -> None:
-        """Read again what has changed on disk."""
-        now_s, before = time.monotonic(), self._directory_seen
-        self._directory_seen = _state_of(self._allowed)
-        is_quiet = self._directory_seen == before
-        if is_quiet and not self._problems and now_s < self._next_check_s:
+        """Reload the allow-list if it has changed on disk."""
+        now_s, before = time.monotonic(), self._directory_state
+        self._directory_state = _state_of(self._allowed)
+        is_unchanged = self._directory_state == before
+        if is_unchanged and not self._problems and now_s < self._next_check_s:
             return
         if self.allow_list.refresh():
             self.changes += 1
             self.revocations += self.allow_list.revoked
             logger().info("keys changed", allowed=len(self.allow_list.all()))
         self._log_problems()
-        self._next_check_s = now_s + (WHOLE_CHECK_S if is_quiet else AGAIN_S)
+        self._next_check_s = now_s + (WHOLE_CHECK_S if is_unchanged else AGAIN_S)
 
     def _log_problems(self) -> None:
-        """Log each problem once while it lasts."""
+        """Log each problem once, when it first appears."""
         for problem in self.allow_list.problems:
             if problem not in self._problems:
-                logger().warning("a key is not allowed", why=problem)
+                logger().warning("problem in the allow-list", why=problem)
         self._problems = self.allow_list.problems
 
 

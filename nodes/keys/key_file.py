@@ -1,4 +1,4 @@
-"""Reads and writes files of keys, which are TOML with strings. nodes.keys.public_keys says what they hold."""
+"""Read and write key files, which are TOML files of strings. nodes.keys.public_keys describes their contents."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from nodes.config.text_encoding import decoded
 
 FILE_BYTES_MAX: Final = 4 << 10
 ED25519_BYTES: Final = 32
-"""Length of a seed, and of a public key."""
+"""Length of an Ed25519 seed or public key."""
 
 _Z85_KEY: Final = re.compile(rb"[0-9A-Za-z.:+=^!/*?&<>()\[\]{}@%$#-]{40}")
 _OTHERS: Final = 0o077
@@ -27,36 +27,45 @@ _B85_OF_Z85: Final = bytes.maketrans(
     b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#",
     b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz!#$%&()*+-;<=>?@^_`{|}~",
 )
-"""Z85 is Python's base 85 with other digits. That of zmq would import all of it."""
+"""Translation from the Z85 alphabet to Python's base85. It avoids importing all of zmq just for its decoder."""
 
 
 class KeysError(EsError):
-    """A key is missing, malformed or another principal's, or other users can read it. One sentence without secrets."""
+    """A key is missing, malformed, assigned to another principal, or readable by other users.
+
+    The message is one sentence and never contains a secret.
+    """
 
     code = "KEYS"
 
 
 class KeysDamaged(KeysError):
-    """A file that should hold keys, and does not."""
+    """A key file does not contain valid keys."""
 
 
 def malformed(path: Path, why: str) -> KeysDamaged:
-    """The error for a file that holds no keys."""
-    return KeysDamaged(f"{path} is no file of keys: {why}")
+    """Return the exception for an invalid key file."""
+    return KeysDamaged(f"{path} is not a valid key file: {why}")
 
 
 def refuse_exposed(path: Path, status: os.stat_result) -> None:
-    """Raise KeysError unless a file or directory belongs to this user, and other users have no permission on it. Root
-    may use files of every user."""
+    """Raise KeysError unless the file or directory belongs to this user and is inaccessible to others.
+
+    Root may use files that belong to any user.
+    """
     if status.st_uid != os.geteuid() != 0:
         raise KeysError(f"{path} belongs to another user, who can read the secret")
     if S_IMODE(status.st_mode) & _OTHERS:
-        raise KeysError(f"{path} is open to others: chmod go= {path}, and rotate the key if they may have read it")
+        raise KeysError(
+            f"{path} is accessible to other users; run chmod go= {path}, and rotate the key if they may have read it"
+        )
 
 
 def read(path: Path) -> tuple[os.stat_result, bytes]:
-    """The status and content of a regular file. Others are refused, because reading a pipe or a device may never end.
-    Raises KeysError, FileNotFoundError."""
+    """Return the status and contents of a key file. Raises KeysError or FileNotFoundError.
+
+    Only regular files are accepted, because reading a pipe or a device could block forever.
+    """
     try:
         descriptor = open_file(path, os.O_RDONLY | os.O_NONBLOCK)
         with os.fdopen(descriptor, "rb") as file:
@@ -74,10 +83,10 @@ def read(path: Path) -> tuple[os.stat_result, bytes]:
 
 
 def strings_in(path: Path, data: bytes) -> Mapping[str, str]:
-    """The fields of a file. Raises KeysError, which quotes nothing of the file."""
+    """Parse a key file into its fields. Raises KeysError, whose message never quotes the file."""
     try:
         fields = tomllib.loads(decoded(data))
-    except (ValueError, RecursionError):  # their sentences may quote the file
+    except (ValueError, RecursionError):  # their messages may quote secrets from the file
         raise malformed(path, "it is not TOML") from None
     if not all(isinstance(value, str) for value in fields.values()):
         raise malformed(path, "every value must be a string")
@@ -85,21 +94,21 @@ def strings_in(path: Path, data: bytes) -> Mapping[str, str]:
 
 
 def z85_decoded(text: bytes) -> bytes:
-    """The bytes of a text in Z85. Raises ValueError."""
+    """Decode Z85 text. Raises ValueError."""
     return b85decode(text.translate(_B85_OF_Z85))
 
 
 def z85_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
-    """The CURVE key of that name, as its 40 characters. Raises KeysError."""
+    """Validate the CURVE key in field `name` and return its 40 Z85 characters. Raises KeysError."""
     text = fields[name].encode()
-    with suppress(ValueError):  # five characters may stand for more than four bytes hold
+    with suppress(ValueError):  # a group of five characters can overflow four bytes
         if _Z85_KEY.fullmatch(text) and z85_decoded(text):
             return text
     raise malformed(path, f"{name} must be a key in Z85, 40 characters")
 
 
 def ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
-    """The 32 bytes of that name, written in hexadecimal. Raises KeysError."""
+    """Decode the 32-byte hexadecimal key in field `name`. Raises KeysError."""
     text = fields[name]
     with suppress(ValueError):
         key = bytes.fromhex(text)
@@ -109,15 +118,18 @@ def ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
 
 
 def store(path: Path, fields: Mapping[str, str], *, directory_mode: int, mode: int) -> None:
-    """Replace a file, durably. It has its mode from the first byte. A file that root writes belongs to the directory's
-    owner. Values contain no quote and no backslash. Raises OSError; then the old file is unchanged."""
+    """Write a key file atomically and durably. On OSError, the old file is unchanged.
+
+    The file has its final mode before any data is written. If root writes it, it is assigned to the owner of the
+    directory. Values must not contain quotes or backslashes.
+    """
     make_directory(path.parent, directory_mode)
     partial = path.with_name(f".{path.name}.new")
-    partial.unlink(missing_ok=True)  # of a writer that was killed
+    partial.unlink(missing_ok=True)  # left behind by a killed writer
     try:
         descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-            os.fchmod(descriptor, mode)  # whatever the umask
+            os.fchmod(descriptor, mode)  # regardless of the umask
             give_to_owner_of(path.parent, descriptor)
             file.writelines(f'{name} = "{value}"\n' for name, value in fields.items())
             file.flush()
@@ -131,8 +143,10 @@ def store(path: Path, fields: Mapping[str, str], *, directory_mode: int, mode: i
 
 
 def make_directory(path: Path, mode: int) -> None:
-    """Make a directory of keys if it is missing, and give it that mode. Symbolic links are refused, because root gives
-    the directory to another user. Raises OSError."""
+    """Create a key directory if it is missing, and set its mode. Raises OSError.
+
+    Symbolic links are refused, because root may change the directory's owner.
+    """
     path.parent.mkdir(parents=True, exist_ok=True)
     is_new = False
     with suppress(FileExistsError):
@@ -150,7 +164,7 @@ def make_directory(path: Path, mode: int) -> None:
 
 
 def make_mark(path: Path) -> None:
-    """Make an empty file as a mark. Raises OSError."""
+    """Create an empty marker file. Raises OSError."""
     make_directory(path.parent, 0o755)
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o644)
     try:
@@ -161,14 +175,14 @@ def make_mark(path: Path) -> None:
 
 
 def give_to_owner_of(directory: Path, made: int) -> None:
-    """If this is root, give an open file to the owner of the directory. Raises OSError."""
+    """If running as root, assign the open file `made` to the owner of `directory`. Raises OSError."""
     if os.geteuid() == 0:
         owner = directory.stat()
         os.chown(made, owner.st_uid, owner.st_gid)
 
 
 def flush_directory(path: Path) -> None:
-    """Make changes of the directory's entries durable. Raises OSError."""
+    """Sync a directory to make changes to its entries durable. Raises OSError."""
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)

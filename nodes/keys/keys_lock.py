@@ -1,4 +1,4 @@
-"""Lets one process at a time change the keys. Two changes at once could leave an allowed key without a secret one."""
+"""A lock that serializes key changes. Concurrent changes could leave an allowed key without its secret key."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from nodes.keys.trust import owners_of, refuse_untrusted
 
 LOCK_FILE: Final = ".lock"
 LOCK_WITHIN_S: Final = 5.0
-"""A change takes some milliseconds. Making the keys of a large cluster takes a second or two."""
+"""Lock timeout. A change takes milliseconds; creating all keys of a large cluster takes a second or two."""
 
 
 @contextmanager
 def changing(directory: Path, within_s: float = LOCK_WITHIN_S) -> Iterator[None]:
-    """Hold the lock of `directory`, which is made if it is missing. Reading needs no lock.
+    """Hold the write lock of the key directory, creating the directory if necessary. Readers need no lock.
 
-    Raises KeysError if another process holds the lock for longer than `within_s`, or if other users could change the
-    directory; OSError.
+    Raises KeysError if the lock is not free within `within_s` or if other users can modify the directory. May also
+    raise OSError.
     """
     if not directory.exists():
         make_directory(directory, 0o755)
@@ -33,7 +33,7 @@ def changing(directory: Path, within_s: float = LOCK_WITHIN_S) -> Iterator[None]
         if not is_taken(descriptor, within_s):
             holder = os.pread(descriptor, 32, 0).decode(errors="replace").strip() or "unknown"
             raise KeysError(f"the keys in {directory} are being changed by process {holder}: try again when it is done")
-        with suppress(OSError):  # a full disk: the lock itself stands
+        with suppress(OSError):  # the lock is held even if the disk is too full to record the pid
             os.ftruncate(descriptor, os.pwrite(descriptor, b"%d\n" % os.getpid(), 0))
         yield
     finally:

@@ -1,8 +1,8 @@
-"""The principal that a key belongs to: a kind and, if there can be several of the kind, a name.
+"""Principals, the identities that keys belong to: a kind, plus a name if the kind has several members.
 
     server:a   witness   operator:ana   auditor:eva
 
-These kinds are in every cluster. An application adds those of its own, such as nodes.rooms.principals.
+Every cluster has these kinds. An application adds its own, as nodes.rooms.principals does.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from es.limits import NAME_CHARS_MAX
 from es.names import is_name, is_plain
 
 _NAME_BYTES_MAX: Final = 200
-"""So long may a name be that is a part of a file's name."""
+"""Maximum encoded length of a name, which becomes part of a file name."""
 
 _NOT_IN_NAMES: Final = frozenset('/:*"\\')
-"""Characters with a meaning in files of keys and their names."""
+"""Characters that have a special meaning in key files or their names."""
 
 
 class Principal(NamedTuple):
-    """One party of the protocol. `str` gives the text that `principal` reads."""
+    """The identity of a process or user. `str()` returns the text form that `principal` parses."""
 
     kind: str
     name: str = ""
@@ -32,7 +32,7 @@ class Principal(NamedTuple):
 
 
 class Kind(NamedTuple):
-    """One kind of principal: which names it may have, and how its principals are written."""
+    """A kind of principal: a validator for its names, and its syntax as shown in error messages."""
 
     is_name: Callable[[str], bool]
     form: str
@@ -41,18 +41,18 @@ class Kind(NamedTuple):
 Kinds: TypeAlias = Mapping[str, Kind]
 
 NODES: Final[Kinds] = {"server": Kind(is_plain, "server:NAME"), "witness": Kind(not_, "witness")}
-"""The processes that replicate the log."""
+"""The kinds of process that take part in replication."""
 
 PEOPLE: Final[Kinds] = {"operator": Kind(is_plain, "operator:NAME"), "auditor": Kind(is_plain, "auditor:NAME")}
-"""The people who run commands."""
+"""The kinds of user who run commands."""
 
-_EVERYWHERE: Final[Kinds] = {**NODES, **PEOPLE}
+_BUILT_IN: Final[Kinds] = {**NODES, **PEOPLE}
 
 WITNESS: Final = Principal("witness")
 
 
 def is_person_name(name: str) -> bool:
-    """True for a name as people have it, such as `José Ñandú`, that can also name a file."""
+    """Return whether a personal name, such as `José Ñandú`, is valid and safe to use in a file name."""
     return (
         is_name(name)
         and len(name) <= NAME_CHARS_MAX
@@ -63,26 +63,31 @@ def is_person_name(name: str) -> bool:
 
 
 def server(name: str) -> Principal:
-    """A data node, by the name that the configuration gives it."""
+    """Return the principal of the server with this configured name."""
     return Principal("server", name)
 
 
 def principal(text: str, kinds: Kinds | None = None) -> Principal:
-    """The principal that a text names, of one of these kinds. None: of any kind that an application could have, as in a
-    file of keys. Raises ValueError with one sentence."""
+    """Parse a principal of one of the given kinds. Raises ValueError.
+
+    If `kinds` is None, accept any kind that an application could define, as key files require.
+    """
     kind, colon, name = text.partition(":")
-    known = (kinds or _EVERYWHERE).get(kind)
+    known = (kinds or _BUILT_IN).get(kind)
     if known is None and kinds is None and kind.isascii() and kind.isalpha() and kind.islower():
         known = Kind(_is_any_name, f"{kind}:NAME")
     if known is None:
-        raise ValueError(f"{text!r} is no principal: it begins with none of {', '.join(kinds or _EVERYWHERE)}")
+        raise ValueError(f"{text!r} is not a principal: it must start with one of {', '.join(kinds or _BUILT_IN)}")
     if bool(colon) != bool(name) or not known.is_name(name):
-        raise ValueError(f"{text!r} is no principal: {known.form} is expected")
+        raise ValueError(f"{text!r} is not a principal: expected {known.form}")
     return Principal(kind, name)
 
 
 def _is_any_name(name: str) -> bool:
-    """Whether an application may use that name. `3/17` is part of `3`, and `3/*` stands for all parts of it."""
+    """Return whether the name is valid for an application-defined kind.
+
+    Names can be hierarchical: `3/17` is a member of `3`, and `3/*` means all its members.
+    """
     return not name or is_person_name(name) or (
         len(name) <= NAME_CHARS_MAX and all(part == "*" or is_plain(part) for part in name.split("/"))
     )  # fmt: skip

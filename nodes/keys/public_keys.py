@@ -1,13 +1,13 @@
-"""The keys of a principal, and their files below the configuration's directory `keys`.
+"""Key types, the layout of the `keys` directory, and reading and writing of public key files.
 
-    secret/NAME.toml                 0600 in 0700: both halves, where the principal runs (nodes.keys.secret_keys)
-    allowed/NAME.FINGERPRINT.toml    0644: the public half of an allowed key (nodes.keys.allow_list)
-    public/NAME.FINGERPRINT.toml     0644: the public half of a key that was made here and is not allowed here
-    revoked/NAME                     empty: its last key was revoked here, and no other one has been allowed since
+    secret/NAME.toml                 0600 in 0700: the key pair, on the principal's host (nodes.keys.secret_keys)
+    allowed/NAME.FINGERPRINT.toml    0644: an allowed public key (nodes.keys.allow_list)
+    public/NAME.FINGERPRINT.toml     0644: a public key that was created on this host but is not allowed on it
+    revoked/NAME                     empty: the principal's last key was revoked, and none has been allowed since
 
-NAME is the principal's text with `-` for `:` and `/`, and `all` for `*`. No two principals have the same NAME, because
-kinds contain no `-`, and a number has one spelling. A CURVE key (Z85, ZeroMQ RFC 32) encrypts and authenticates
-connections. A server also has an Ed25519 key (hexadecimal). Every file is replaced as a whole, and durably.
+NAME is the principal's text form with `-` for `:` and `/`, and `all` for `*`. It is unique, because kinds contain no
+`-` and each number has only one spelling. A CURVE key (Z85, ZeroMQ RFC 32) encrypts and authenticates connections. A
+server also has an Ed25519 key (hexadecimal). All files are replaced atomically and durably.
 """
 
 from __future__ import annotations
@@ -40,11 +40,11 @@ from nodes.keys.principals import Kinds, Principal, principal
 from nodes.keys.trust import ALLOWED, refuse_changeable
 
 ALLOWED_FILES_MAX: Final = 10_000
-"""Keys that an allow-list may hold."""
+"""Maximum number of files in the allow-list directory."""
 
 FINGERPRINT_CHARS: Final = 16
 CREATED_FORMAT: Final = "%Y-%m-%dT%H:%M:%SZ"
-"""The format of `created`, in UTC. These texts sort by time."""
+"""The format of a key's `created` time, in UTC. It sorts chronologically."""
 
 SIGNS: Final = "server"
 """The kind of principal that has a signing key."""
@@ -53,7 +53,7 @@ _PUBLIC_NAME: Final = re.compile(rf"([^.].*)\.([0-9a-f]{{{FINGERPRINT_CHARS}}})\
 
 
 class SecretBytes(bytes):
-    """Bytes that are not shown by repr, str or a log."""
+    """Bytes whose value is hidden from repr(), str() and logs."""
 
     __slots__ = ()
 
@@ -64,8 +64,10 @@ class SecretBytes(bytes):
 
 
 class PublicKeys(NamedTuple):
-    """The public half of a principal's keys. `curve` is Z85, `signing` a raw Ed25519 key (servers only), and `created`
-    a time in CREATED_FORMAT."""
+    """A principal's public keys.
+
+    `curve` is Z85-encoded, `signing` is a raw Ed25519 key (servers only), and `created` is in CREATED_FORMAT.
+    """
 
     principal: Principal
     curve: bytes
@@ -79,7 +81,7 @@ class PublicKeys(NamedTuple):
 
 
 class SecretKeys(NamedTuple):
-    """A principal's keys with the secret half: CURVE keys in Z85, and a raw Ed25519 seed (servers only)."""
+    """A principal's key pair: Z85-encoded CURVE keys, and a raw Ed25519 seed (servers only)."""
 
     principal: Principal
     curve_public: bytes
@@ -89,61 +91,62 @@ class SecretKeys(NamedTuple):
 
     @property
     def public(self) -> PublicKeys:
-        """The public half."""
+        """The corresponding public keys."""
         seed = self.signing_seed
         return PublicKeys(self.principal, self.curve_public, None if seed is None else _signing_of(seed), self.created)
 
 
 def fingerprint_of(curve: bytes) -> str:
-    """The short name of a decoded CURVE key, for people."""
+    """Return the fingerprint of a decoded CURVE key: a short, human-readable identifier."""
     return sha256(curve).hexdigest()[:FINGERPRINT_CHARS]
 
 
 def new_keys(principal: Principal, created: str) -> SecretKeys:
-    """Make keys without storing them. `created` is in CREATED_FORMAT."""
-    import zmq  # reading keys does not need it
+    """Generate keys without storing them. `created` is in CREATED_FORMAT."""
+    import zmq  # imported lazily: reading keys does not need it
 
     public, secret = zmq.curve_keypair()
     seed = SecretBytes(secrets.token_bytes(ED25519_BYTES)) if principal.kind == SIGNS else None
     return SecretKeys(principal, public, SecretBytes(secret), seed, created)
 
 
-# --- where they lie
+# --- file locations
 
 
 def file_name(principal: Principal) -> str:
-    """The beginning of the names of a principal's files."""
+    """Return the prefix of a principal's key file names."""
     return str(principal).replace(":", "-").replace("/", "-").replace("*", "all")
 
 
 def owner_of(name: str, kinds: Kinds) -> Principal | None:
-    """The principal, of one of these kinds, with file names that begin like this. None: there is none."""
+    """Return the principal of one of `kinds` that has this file name prefix, or None."""
     kind, _, rest = name.partition("-")
     parts = "/".join("*" if part == "all" else part for part in rest.split("-"))
-    for own in (rest, parts):
+    for candidate in (rest, parts):
         with suppress(ValueError):
-            return principal(f"{kind}:{own}" if own else kind, kinds)
+            return principal(f"{kind}:{candidate}" if candidate else kind, kinds)
     return None
 
 
 def public_name(public: PublicKeys) -> str:
-    """The name that a public file must have on the allow-list."""
+    """Return the file name that a public key must have in the allow-list."""
     return f"{file_name(public.principal)}.{public.fingerprint}.toml"
 
 
 def allowed_directory(directory: Path) -> Path:
-    """The directory of the allow-list."""
     return directory / ALLOWED
 
 
 def revoked_directory(directory: Path) -> Path:
-    """The directory with marks of revoked principals. Without a mark, one with its secret key on another host would get
-    a new key."""
+    """Return the directory of marker files for revoked principals.
+
+    Without a marker, a revoked principal whose secret key is on another host would automatically get a new key.
+    """
     return directory / "revoked"
 
 
 def public_directory(directory: Path) -> Path:
-    """The directory of public halves that are to be carried to other hosts."""
+    """Return the directory of public keys that are meant to be copied to other hosts."""
     return directory / "public"
 
 
@@ -151,16 +154,21 @@ def public_directory(directory: Path) -> Path:
 
 
 def load_public(path: Path, kinds: Kinds | None = None) -> PublicKeys:
-    """The keys in a public file, of one of these `kinds` of principals (None: of any). Raises KeysError, also if every
-    user may write the file."""
+    """Load a public key file whose principal is of one of `kinds` (None accepts any).
+
+    Raises KeysError if the file is missing, invalid or world-writable.
+    """
     status, data = _read_public(path)
     if status.st_mode & S_IWOTH:
-        raise KeysError(f"{path} can be written by anybody: chmod o-w {path}")
+        raise KeysError(f"{path} is writable by all users; run chmod o-w {path}")
     return _public_in(path, data, kinds)
 
 
 def load_allowed(path: Path, owners: Collection[int]) -> PublicKeys:
-    """The keys in a file of the allow-list. Raises KeysError, also if other users than these could change it."""
+    """Load a file of the allow-list.
+
+    Raises KeysError if the file is missing, invalid, or writable by users other than `owners`.
+    """
     status, data = _read_public(path)
     refuse_changeable(path, status, owners)
     return _public_in(path, data)
@@ -170,13 +178,13 @@ def _read_public(path: Path) -> tuple[os.stat_result, bytes]:
     try:
         return read(path)
     except FileNotFoundError:
-        raise KeysError(f"{path}: there is no such file") from None
+        raise KeysError(f"{path}: no such file") from None
 
 
 def _public_in(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKeys:
     fields = strings_in(path, data)
     if "curve_secret" in fields:
-        raise KeysError(f"{path} holds a secret key, which stays where it is: a public file is expected")
+        raise KeysError(f"{path} contains a secret key, which must not be shared; use the public key file instead")
     check_names(path, fields, "curve_public", "signing_public")
     owner = principal_in(path, fields, kinds)
     signing = ed25519_key(path, fields, "signing_public") if owner.kind == SIGNS else None
@@ -184,7 +192,10 @@ def _public_in(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKey
 
 
 def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
-    """Raise KeysError unless a file has exactly these fields. The last one of `keys` is for servers only."""
+    """Raise KeysError unless the file has exactly the fields `principal`, `created` and `keys`.
+
+    The last of `keys` is expected only for servers.
+    """
     signs = fields.get("principal", "").startswith(f"{SIGNS}:")
     expected = {"principal", "created", *(keys if signs else keys[:-1])}
     if fields.keys() != expected:
@@ -192,7 +203,7 @@ def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
 
 
 def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = None) -> Principal:
-    """The principal that a file names. Raises KeysError, also if `created` is no valid time."""
+    """Return the principal named in a key file. Raises KeysError if it or the `created` time is invalid."""
     try:
         owner = principal(fields["principal"], kinds)
     except ValueError as error:
@@ -204,7 +215,7 @@ def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = No
 
 
 def _signing_of(seed: bytes) -> bytes:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # servers and key makers need it
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # lazy: only for server keys
 
     return Ed25519PrivateKey.from_private_bytes(seed).public_key().public_bytes_raw()
 
@@ -213,43 +224,45 @@ def _signing_of(seed: bytes) -> bytes:
 
 
 def save_allowed(directory: Path, public: PublicKeys) -> None:
-    """Allow a key. Raises KeysError if the allow-list is full, OSError."""
+    """Add a key to the allow-list. Raises KeysError if the list is full, or OSError."""
     allowed, name = allowed_directory(directory), public_name(public)
     with suppress(FileNotFoundError):
         names = os.listdir(allowed)
         if len(names) >= ALLOWED_FILES_MAX and name not in names:
-            raise KeysError(f"{allowed} holds {len(names)} files; {ALLOWED_FILES_MAX} are allowed: revoke some")
+            raise KeysError(f"{allowed} is full ({len(names)} files, limit {ALLOWED_FILES_MAX}); revoke unused keys")
     _store_public(allowed / name, public)
     (revoked_directory(directory) / file_name(public.principal)).unlink(missing_ok=True)
 
 
 def save_public(directory: Path, public: PublicKeys) -> None:
-    """Store a public half that is to be carried to other hosts, without allowing it here. Raises OSError."""
+    """Store a public key for copying to other hosts, without allowing it on this one. Raises OSError."""
     _store_public(public_directory(directory) / public_name(public), public)
 
 
 def remove_allowed(directory: Path, principal: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
-    """Revoke a principal's keys, or only the one with that fingerprint. Gives the fingerprints of the revoked keys.
-    Files are found by name, so damaged ones are removed, too. Raises OSError."""
+    """Remove a principal's keys, or only the one with `fingerprint`, from the allow-list.
+
+    Return the removed fingerprints. Files are matched by name, so damaged ones are removed too. Raises OSError.
+    """
     allowed, name = allowed_directory(directory), file_name(principal)
-    let_in = tuple(one for owner, one in allowed_files(directory) if owner == name)
-    ended = tuple(one for one in let_in if fingerprint in (None, one))
-    if ended and ended == let_in:
+    current = tuple(key for owner, key in allowed_files(directory) if owner == name)
+    removed = tuple(key for key in current if fingerprint in (None, key))
+    if removed and removed == current:
         make_mark(revoked_directory(directory) / name)
-    for one in ended:
-        (allowed / f"{name}.{one}.toml").unlink(missing_ok=True)
-    if ended:
+    for key in removed:
+        (allowed / f"{name}.{key}.toml").unlink(missing_ok=True)
+    if removed:
         flush_directory(allowed)
-    return ended
+    return removed
 
 
 def has_revoked(directory: Path, principal: Principal) -> bool:
-    """Whether its last key was revoked here, and no other one has been allowed since."""
+    """Return whether the principal's last key was revoked on this host and none has been allowed since."""
     return (revoked_directory(directory) / file_name(principal)).exists()
 
 
 def allowed_files(directory: Path) -> tuple[tuple[str, str], ...]:
-    """(NAME, fingerprint) of every file with a name of the allow-list, valid or not. Raises OSError."""
+    """Return (NAME, fingerprint) for each correctly named allow-list file, valid or not. Raises OSError."""
     try:
         names = sorted(os.listdir(allowed_directory(directory)))
     except FileNotFoundError:

@@ -1,9 +1,9 @@
-"""The secret keys on this host: their files, their permissions, and their replacement.
+"""Load, store and replace the secret keys on this host, and check their file permissions.
 
-    secret/NAME.toml         0600 in 0700: what the principal uses
-    secret/.NAME.toml.next   new ones, which are used instead as soon as their public half is allowed
+    secret/NAME.toml         0600 in 0700: the principal's current keys
+    secret/.NAME.toml.next   staged keys, which take precedence as soon as their public key is allowed
 
-That public half is one file, so the principal and its peers change to the new key at the same moment.
+Allowing the public key creates a single file, so the principal and its peers switch to the new key at the same moment.
 """
 
 from __future__ import annotations
@@ -48,14 +48,14 @@ from nodes.keys.public_keys import (
 from nodes.keys.trust import owners_of, refuse_untrusted
 
 State = tuple[tuple[int, int] | None, ...]
-"""Inode and time of change (ns) of the files that may hold a principal's secret keys."""
+"""The inode and ctime (ns) of each file that may hold a principal's secret keys."""
 
-_PUBLIC_HALF: Final = re.compile(rb'^curve_public = "([!-~]{40})"', re.MULTILINE)
+_PUBLIC_KEY_LINE: Final = re.compile(rb'^curve_public = "([!-~]{40})"', re.MULTILINE)
 _STAGED_NAME: Final = re.compile(r"\.(.+\.toml)\.next")
 
 
 class StoredSecret(NamedTuple):
-    """A file of secret keys. `public` is None if it holds none. `problem` is why it cannot be used; None: it can."""
+    """A secret key file. `public` is None if it has no valid keys; `problem` is None if it is usable."""
 
     path: Path
     public: PublicKeys | None
@@ -63,13 +63,12 @@ class StoredSecret(NamedTuple):
 
 
 def secret_directory(directory: Path) -> Path:
-    """The directory of the secret keys."""
     return directory / "secret"
 
 
 @lru_cache(maxsize=256)
 def secret_path(directory: Path, principal: Principal) -> Path:
-    """The file of the principal's secret keys, if they are on this host."""
+    """Return the path of the principal's secret key file, which need not exist."""
     return secret_directory(directory) / f"{file_name(principal)}.toml"
 
 
@@ -77,8 +76,11 @@ def secret_path(directory: Path, principal: Principal) -> Path:
 
 
 def load_secret(directory: Path, principal: Principal) -> SecretKeys:
-    """The principal's secret keys. Raises KeysError, also if other users could read them, or change the directory of
-    keys. Root may use files of every user."""
+    """Load the principal's secret keys.
+
+    Raises KeysError if they are missing or invalid, or if other users can read them or modify the key directory. Root
+    may use files that belong to any user.
+    """
     path = secret_directory(directory)
     try:
         refuse_exposed(path, path.stat())
@@ -87,35 +89,38 @@ def load_secret(directory: Path, principal: Principal) -> SecretKeys:
         raise _missing(directory, principal) from None
     except OSError as error:
         raise KeysError(f"{error.filename or path}: {error.strerror or error}") from None
-    return _in_force(directory, principal, private=True)
+    return _load_current(directory, principal, private=True)
 
 
 def exposed_secret(directory: Path, principal: Principal) -> SecretKeys:
-    """The principal's secret keys, although other users may have read them. Use them only to show or to revoke them.
-    Raises KeysDamaged if the file holds none, KeysError."""
-    return _in_force(directory, principal, private=False)
+    """Load the principal's secret keys without checking permissions, only to display or revoke them.
+
+    Raises KeysDamaged if the file is invalid, and KeysError for other failures.
+    """
+    return _load_current(directory, principal, private=False)
 
 
 def legible_fingerprint(directory: Path, principal: Principal) -> str | None:
-    """The fingerprint of the public half in a damaged file of secret keys. None: it cannot be read."""
+    """Recover the public key's fingerprint from a damaged secret key file, or return None."""
     with suppress(KeysError, OSError):
         path = secret_path(directory, principal)
-        if match := _PUBLIC_HALF.search(read(path)[1]):
+        if match := _PUBLIC_KEY_LINE.search(read(path)[1]):
             curve = z85_key(path, {"curve_public": match[1].decode()}, "curve_public")
             return fingerprint_of(z85_decoded(curve))
     return None
 
 
 def secret_state(directory: Path, principal: Principal) -> State:
-    """A value that changes with the files of the principal's secret keys. Which file counts depends on the
-    allow-list."""
+    """Return a value that changes whenever the principal's current or staged secret key file changes.
+
+    Which of the two files is in effect also depends on the allow-list.
+    """
     path = secret_path(directory, principal)
     return _stamp(path), _stamp(_staged(path))
 
 
 def has_secret(directory: Path, principal: Principal) -> bool:
-    """Whether there is a file of the principal's secret keys, valid or not. Raises OSError if that cannot be found
-    out."""
+    """Return whether the principal has a secret key file, valid or not. Raises OSError if the check fails."""
     path = secret_path(directory, principal)
     try:
         path.lstat()
@@ -125,34 +130,37 @@ def has_secret(directory: Path, principal: Principal) -> bool:
 
 
 def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
-    """Every file of secret keys on this host, by name. The principal of a damaged one, of these `kinds`, is known from
-    its name. Raises OSError if the directory cannot be read."""
+    """Yield every secret key file on this host, sorted by name.
+
+    The principal of a damaged file is derived from the file name and `kinds`. Raises OSError if the directory cannot be
+    read.
+    """
     try:
         names = os.listdir(secret_directory(directory))
     except FileNotFoundError:
         return
-    next_ones = (match[1] for name in names if (match := _STAGED_NAME.fullmatch(name)))
-    for name in sorted({*next_ones, *(name for name in names if not name.startswith("."))}):
+    staged_names = (match[1] for name in names if (match := _STAGED_NAME.fullmatch(name)))
+    for name in sorted({*staged_names, *(name for name in names if not name.startswith("."))}):
         path = secret_directory(directory) / name
         public, problem = None, None
         try:
             staged = _allowed_staged(directory, path)
             public = (staged.keys if staged is not None else _secret_fields(path, read(path)[1])).public
             if path != secret_path(directory, public.principal):
-                raise KeysError(f"{path} must be called {secret_path(directory, public.principal).name}")
+                raise KeysError(f"{path} must be named {secret_path(directory, public.principal).name}")
             refuse_exposed(path.parent, path.parent.stat())
-            _in_force(directory, public.principal, private=True)
+            _load_current(directory, public.principal, private=True)
         except FileNotFoundError as error:
             if name not in names:
                 continue  # staged, and not used yet
             problem = f"{path}: {error.strerror}"
         except KeysError as error:
             owner = owner_of(path.stem, kinds) if public is None and isinstance(error, KeysDamaged) else None
-            problem = f"{error}{'' if owner is None else _how_to_mend(owner)}"
+            problem = f"{error}{'' if owner is None else _repair_hint(owner)}"
         yield StoredSecret(path, public, problem)
 
 
-def _in_force(directory: Path, principal: Principal, *, private: bool) -> SecretKeys:
+def _load_current(directory: Path, principal: Principal, *, private: bool) -> SecretKeys:
     path = secret_path(directory, principal)
     staged = _allowed_staged(directory, path)
     if staged is not None and staged.keys.principal == principal:
@@ -168,7 +176,7 @@ def _in_force(directory: Path, principal: Principal, *, private: bool) -> Secret
     try:
         keys = _secret_fields(path, data)
     except KeysDamaged as error:
-        raise KeysDamaged(f"{error}{_how_to_mend(principal)}") from None
+        raise KeysDamaged(f"{error}{_repair_hint(principal)}") from None
     if keys.principal != principal:
         raise KeysError(f"{path} holds the keys of {keys.principal}, not of {principal}")
     return keys
@@ -180,18 +188,20 @@ def _secret_fields(path: Path, data: bytes) -> SecretKeys:
     owner = principal_in(path, fields)
     public, secret = z85_key(path, fields, "curve_public"), z85_key(path, fields, "curve_secret")
     if zmq.curve_public(secret) != public:
-        raise malformed(path, "curve_public is not the other half of curve_secret")
+        raise malformed(path, "curve_public does not match curve_secret")
     seed = SecretBytes(ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNS else None
     return SecretKeys(owner, public, SecretBytes(secret), seed, fields["created"])
 
 
-def _how_to_mend(principal: Principal) -> str:
-    return f"; restore it, or make new keys: aulario keys rotate '{principal}'"
+def _repair_hint(principal: Principal) -> str:
+    return f"; restore it, or create new keys: aulario keys rotate '{principal}'"
 
 
 def _missing(directory: Path, principal: Principal) -> KeysError:
     path = secret_path(directory, principal)
-    return KeysError(f"{path} is missing: fetch it from where it was made, or `aulario keys new '{principal}'`")
+    return KeysError(
+        f"{path} is missing; copy it from the host where it was created, or run `aulario keys new '{principal}'`"
+    )
 
 
 def _stamp(path: Path) -> tuple[int, int] | None:
@@ -206,18 +216,20 @@ def _stamp(path: Path) -> tuple[int, int] | None:
 
 
 def save_secret(directory: Path, keys: SecretKeys) -> None:
-    """Replace a principal's secret keys. Raises OSError; then the old ones are unchanged."""
+    """Replace a principal's secret keys. On OSError, the old keys are unchanged."""
     _store(secret_path(directory, keys.principal), keys)
 
 
 def stage_secret(directory: Path, keys: SecretKeys) -> None:
-    """Store secret keys that are used as soon as their public half is allowed. Raises OSError."""
+    """Store secret keys that take effect as soon as their public key is allowed. Raises OSError."""
     _store(_staged(secret_path(directory, keys.principal)), keys)
 
 
 def settle_secret(directory: Path, principal: Principal) -> None:
-    """Finish a change of a principal's keys, also that of a process that was killed. Staged keys become the principal's
-    if their public half is allowed, and are removed otherwise. Raises OSError."""
+    """Complete or roll back a key change, including one left unfinished by a killed process.
+
+    Staged keys replace the current ones if their public key is allowed, and are deleted otherwise. Raises OSError.
+    """
     path = secret_path(directory, principal)
     staged = _staged(path)
     if _allowed_staged(directory, path) is not None:
@@ -248,20 +260,20 @@ def _store(path: Path, keys: SecretKeys) -> None:
 
 @lru_cache(maxsize=256)
 def _staged(path: Path) -> Path:
-    """The file of staged keys. No principal has a name that begins with a dot."""
+    """Return the path for staged keys. It cannot collide, because no principal's name starts with a dot."""
     return path.with_name(f".{path.name}.next")
 
 
-class _Staged(NamedTuple):
+class _StagedKeys(NamedTuple):
     status: os.stat_result
     keys: SecretKeys
 
 
-def _allowed_staged(directory: Path, path: Path) -> _Staged | None:
-    """The staged keys for that file, if their public half is allowed."""
+def _allowed_staged(directory: Path, path: Path) -> _StagedKeys | None:
+    """Return the staged replacement for a secret key file if its public key is allowed, otherwise None."""
     with suppress(FileNotFoundError, KeysError):
         status, data = read(_staged(path))
         keys = _secret_fields(path, data)
         if (allowed_directory(directory) / public_name(keys.public)).exists():
-            return _Staged(status, keys)
+            return _StagedKeys(status, keys)
     return None

@@ -1,4 +1,4 @@
-"""The Ed25519 keys for signing checkpoints: a server's own secret one, and the public ones of all servers."""
+"""The Ed25519 keys for checkpoint signatures: this server's secret key and the public keys of all servers."""
 
 from __future__ import annotations
 
@@ -12,28 +12,29 @@ from nodes.process.logs import logger
 
 
 class SigningKeys:
-    """`directory` is the configuration's `keys`. `own` is the server that signs; None: this process signs nothing.
+    """Load the checkpoint signing keys from `directory`, the `keys` setting.
 
-    Checkpoints are signed if there is a key, also with `security = "none"`. A missing key is logged once.
+    `own` names the server that signs, or is None if this process only verifies. Checkpoints are signed whenever a key
+    exists, even with `security = "none"`. A missing key is logged once.
     """
 
     def __init__(self, directory: Path, own: str | None = None) -> None:
         self._directory = directory
         self._own = own
         self._allow_list = AllowList(directory)
-        self._public = self._publics()
+        self._public = self._public_keys()
         self._seen = self._state()
         self.seed = self._load()
 
     def of(self, node: str) -> tuple[bytes, ...]:
-        """The raw public keys for a server's checkpoints: those on the allow-list."""
+        """Return the raw public keys on the allow-list that verify a server's checkpoints."""
         return self._public.get(node, ())
 
     def refresh(self) -> bool:
-        """Read again what has changed on disk. True if this server's own seed is another one now."""
+        """Reload changed keys from disk. Return True if this server's own signing key changed."""
         is_changed = self._allow_list.refresh()
         if is_changed:
-            self._public = self._publics()
+            self._public = self._public_keys()
         state = self._state()
         if state == self._seen and not is_changed:
             return False
@@ -41,7 +42,7 @@ class SigningKeys:
         before, self.seed = self.seed, self._load()
         return self.seed != before
 
-    def _publics(self) -> dict[str, tuple[bytes, ...]]:
+    def _public_keys(self) -> dict[str, tuple[bytes, ...]]:
         found: dict[str, tuple[bytes, ...]] = {}
         for public in self._allow_list.all():
             if public.signing is not None:
@@ -54,7 +55,7 @@ class SigningKeys:
         try:
             return load_secret(self._directory, principals.server(self._own)).signing_seed
         except KeysError as error:
-            logger().warning("no checkpoints are signed", why=str(error))
+            logger().warning("could not load the signing key; checkpoints will not be signed", why=str(error))
             return None
 
     def _state(self) -> State:

@@ -1,8 +1,8 @@
-"""Refuses keys that other users of the host could change, because they could allow keys of their own.
+"""Reject key directories that other local users can modify, because they could allow their own keys.
 
-Everything below `keys` must belong to root or to the user of this process, and only they may write it. If this is root,
-the owner of the directory takes the place of the process's user. Other users must not be able to put another directory
-in the place of `keys`.
+Everything under `keys` must belong to root or to the user running this process, and only the owner may have write
+access. When running as root, the owner of the directory is trusted as well. Other users must also be unable to replace
+`keys` with another directory.
 """
 
 from __future__ import annotations
@@ -20,58 +20,62 @@ from typing import Final
 from nodes.keys.key_file import KeysError
 
 ALLOWED: Final = "allowed"
-"""The directory below `keys` with the allowed keys."""
+"""Name of the subdirectory of `keys` that holds the allow-list."""
 
 _OTHERS_WRITE: Final = S_IWGRP | S_IWOTH
 
 
 class KeysUntrusted(KeysError):
-    """Other users could have changed the keys. One sentence that says what to do."""
+    """Other users could have modified the keys. The message says how to fix the permissions."""
 
 
 def owners_of(directory: Path) -> Collection[int]:
-    """The user ids that may own files in the directory of keys. Raises OSError."""
+    """Return the user ids that may own files in the key directory. Raises OSError."""
     own = os.geteuid()
     return {0, own} if own else {0, directory.stat().st_uid}
 
 
 def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int]) -> None:
-    """Raise KeysUntrusted if other users than these could change a file or a directory."""
+    """Raise KeysUntrusted if a user other than `owners` can modify the file or directory."""
     if status.st_uid not in owners:
-        raise KeysUntrusted(f"{path} belongs to another user (id {status.st_uid}), who could let anybody in")
+        raise KeysUntrusted(f"{path} belongs to another user (id {status.st_uid}), who could allow any key")
     if status.st_mode & _OTHERS_WRITE:
         raise KeysUntrusted(
-            f"{path} can be written by others than its owner: see that nobody else is let in, then chmod go-w {path}"
+            f"{path} is writable by other users; check the allow-list for unknown keys, then run chmod go-w {path}"
         )
 
 
 def refuse_untrusted(directory: Path, owners: Collection[int]) -> None:
-    """The same for the directory of keys, its allow-list, and all directories above it. Raises KeysUntrusted,
-    OSError."""
+    """Raise KeysUntrusted if other users can modify or replace the key directory or its allow-list.
+
+    All parent directories are checked too. May also raise OSError.
+    """
     refuse_changeable(directory, directory.stat(), owners)
     with suppress(FileNotFoundError):
         refuse_changeable(directory / ALLOWED, (directory / ALLOWED).stat(), owners)
-    whole = directory.absolute()
-    for parent in dict.fromkeys((*whole.parents, *whole.resolve().parents)):
+    absolute_path = directory.absolute()
+    for parent in dict.fromkeys((*absolute_path.parents, *absolute_path.resolve().parents)):
         status = parent.stat()
-        if _can_be_moved_in(status):
+        if _others_can_rename(status):
             raise KeysUntrusted(
-                f"{parent} can be written by others than its owner, who could put other keys in the place of "
-                f"{directory}: chmod go-w {parent}"
+                f"{parent} is writable by other users, who could replace {directory}; run chmod go-w {parent}"
             )
 
 
-def _can_be_moved_in(status: os.stat_result) -> bool:
-    """Whether other users may rename entries of a directory. In a sticky one, users rename only their own. A group that
-    has only its owner as a member (umask 002) does not count."""
+def _others_can_rename(status: os.stat_result) -> bool:
+    """Return whether other users can rename entries in a directory.
+
+    In a sticky directory, users can rename only their own entries. Group write access is harmless if the owner is the
+    group's only member (umask 002).
+    """
     if status.st_mode & S_ISVTX:
         return False
-    is_groups = status.st_mode & S_IWGRP and not _is_own_group(status.st_uid, status.st_gid)
-    return bool(status.st_mode & S_IWOTH or is_groups)
+    is_group_writable = status.st_mode & S_IWGRP and not _is_private_group(status.st_uid, status.st_gid)
+    return bool(status.st_mode & S_IWOTH or is_group_writable)
 
 
 @lru_cache(maxsize=64)
-def _is_own_group(uid: int, gid: int) -> bool:
+def _is_private_group(uid: int, gid: int) -> bool:
     try:
         user, group = pwd.getpwuid(uid), grp.getgrgid(gid)
     except KeyError:

@@ -69,7 +69,7 @@ def test_the_newest_key_of_several_is_the_one_created_last(tmp_path: Path) -> No
 def test_without_a_directory_nobody_is_let_in_until_there_is_one(tmp_path: Path) -> None:
     allowed = AllowList(tmp_path)
     assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed is missing: nobody is let in",)
+    assert allowed.problems == (f"{tmp_path}/allowed is missing; no keys are allowed",)
     key = allow(tmp_path, WITNESS)
     assert allowed.refresh()
     assert (allowed.principal_of(key.curve), len(allowed.problems)) == (WITNESS, 0)
@@ -86,7 +86,9 @@ def test_a_key_named_for_two_principals_speaks_for_neither_until_one_is_revoked(
     assert allowed.refresh()
     assert allowed.principal_of(key.curve) is None
     assert allowed.newest(faculty(1)) is None
-    assert allowed.problems == (f"key {key.fingerprint} is named for faculty:1, faculty:2: it speaks for none of them",)
+    assert allowed.problems == (
+        f"key {key.fingerprint} is ignored because it has several principals: faculty:1, faculty:2",
+    )
     remove_allowed(tmp_path, faculty(2))
     assert allowed.refresh()
     assert (allowed.principal_of(key.curve), len(allowed.problems)) == (faculty(1), 0)
@@ -117,7 +119,7 @@ def test_a_file_under_another_name_is_not_let_in(tmp_path: Path) -> None:
     path_of(tmp_path, key).rename(allowed_directory(tmp_path) / "witness.toml")
     allowed = AllowList(tmp_path)
     assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed/witness.toml must be called {public_name(key)}",)
+    assert allowed.problems == (f"{tmp_path}/allowed/witness.toml must be named {public_name(key)}",)
 
 
 @pytest.mark.parametrize("mode", [0o646, 0o664])
@@ -127,7 +129,7 @@ def test_a_file_that_others_can_write_lets_nobody_in(tmp_path: Path, mode: int) 
     path_of(tmp_path, key).chmod(mode)
     assert allowed.refresh()
     assert allowed.all() == ()
-    assert allowed.problems[0].startswith(f"{path_of(tmp_path, key)} can be written by others than its owner")
+    assert allowed.problems[0].startswith(f"{path_of(tmp_path, key)} is writable by other users")
     path_of(tmp_path, key).chmod(0o644)
     assert allowed.refresh()
     assert allowed.all() == (key,)
@@ -223,4 +225,4 @@ def test_too_many_files_let_nobody_in(tmp_path: Path) -> None:
         (allowed_directory(tmp_path) / f".{i}").touch()
     allowed = AllowList(tmp_path)
     assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed holds more than 10000 files: nobody is let in",)
+    assert allowed.problems == (f"{tmp_path}/allowed holds more than 10000 files; no keys are allowed",)

@@ -126,7 +126,8 @@ def test_whose_secret_is_on_another_host_gets_no_second_one_here(config: Cluster
 def test_making_keys_never_touches_those_that_are_there(tmp_path: Path) -> None:
     made = make_keys(tmp_path, WITNESS, let_in=True)
     before = files(tmp_path)
-    with pytest.raises(KeysError, match=r"^witness has keys in .*/secret/witness.toml already: rotate them$"):
+    message = r"^witness already has keys in .*/secret/witness.toml; use `aulario keys rotate` to replace them$"
+    with pytest.raises(KeysError, match=message):
         make_keys(tmp_path, WITNESS, let_in=True)
     assert files(tmp_path) == before
     assert load_secret(tmp_path, WITNESS).public == made
@@ -185,7 +186,7 @@ def test_a_damaged_secret_is_mended_by_a_rotation_as_its_sentence_says(
     old = make_keys(tmp_path, WITNESS, let_in=True)
     path = secret_path(tmp_path, WITNESS)
     path.write_text(DAMAGES[damage](path.read_text()))
-    with pytest.raises(KeysError, match=r"; restore it, or make new keys: aulario keys rotate 'witness'$"):
+    with pytest.raises(KeysError, match=r"; restore it, or create new keys: aulario keys rotate 'witness'$"):
         load_secret(tmp_path, WITNESS)
     rotated = rotate_keys(tmp_path, WITNESS, keep_old=keep_old)
     assert load_secret(tmp_path, WITNESS).public == rotated.public == AllowList(tmp_path).newest(WITNESS)
@@ -247,7 +248,7 @@ def test_nothing_is_changed_where_others_could_change_it(config: ClusterConfig) 
         lambda: ensure_keys(config, [faculty(7)]),
     )
     for change in changes:
-        with pytest.raises(KeysError, match=r"allowed can be written by others than its owner.* chmod go-w "):
+        with pytest.raises(KeysError, match=r"allowed is writable by other users.* chmod go-w "):
             change()
     assert files(config.keys) == before
 
@@ -293,7 +294,7 @@ def test_making_keys_that_is_killed_leaves_none_or_sound_ones(tmp_path: Path) ->
         whole.add(newest is not None)
         if newest is not None:
             assert load_secret(directory, WITNESS).public == newest
-            with pytest.raises(KeysError, match="already: rotate them"):
+            with pytest.raises(KeysError, match="already has keys in"):
                 make_keys(directory, WITNESS, let_in=True)
         else:
             assert make_keys(directory, WITNESS, let_in=True) == load_secret(directory, WITNESS).public

@@ -36,7 +36,7 @@ def test_a_rotation_that_finds_no_descriptor_is_said_once_and_taken_up_as_soon_a
         patched.setattr(os, "open", no_descriptor_left)
         assert not any(curve.refresh().must_reopen for _ in range(3))
     said = capsys.readouterr()
-    assert (said.out + said.err).count("the new secret key is not used") == 1
-    assert (said.out + said.err).count("a key is not allowed") == 1
+    assert (said.out + said.err).count("could not load the new secret key") == 1
+    assert (said.out + said.err).count("problem in the allow-list") == 1
     assert curve.refresh() == Change(is_allow_list=True, revoked=frozenset(), must_reopen=True)
     assert curve.refresh() == Change(is_allow_list=False, revoked=frozenset(), must_reopen=False)

@@ -109,12 +109,12 @@ def test_a_secret_that_others_have_any_permission_on_is_refused(
 ) -> None:
     path = secret_path(tmp_path, stored.principal)
     path.chmod(open_to)
-    assert refusal(tmp_path).startswith(f"{path} is open to others: chmod go= {path}")
+    assert refusal(tmp_path).startswith(f"{path} is accessible to other users; run chmod go= {path}")
     assert exposed_secret(tmp_path, stored.principal) == stored
     path.chmod(0o400)
     assert load_secret(tmp_path, stored.principal) == stored
     path.parent.chmod(0o755)
-    assert refusal(tmp_path).startswith(f"{path.parent} is open to others")
+    assert refusal(tmp_path).startswith(f"{path.parent} is accessible to other users")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
@@ -130,8 +130,8 @@ def test_another_users_secret_is_refused_except_to_root(
 
 
 def test_a_missing_secret_and_one_of_another_principal_are_named(tmp_path: Path, stored: SecretKeys) -> None:
-    assert refusal(tmp_path / "none").endswith("or `aulario keys new 'server:a'`")
-    assert "secret/server-b.toml is missing: fetch it from" in refusal(tmp_path, "b")
+    assert refusal(tmp_path / "none").endswith("or run `aulario keys new 'server:a'`")
+    assert "secret/server-b.toml is missing; copy it from" in refusal(tmp_path, "b")
     secret_path(tmp_path, server("a")).rename(secret_path(tmp_path, server("b")))
     assert refusal(tmp_path, "b").endswith("server-b.toml holds the keys of server:a, not of server:b")
 
@@ -166,7 +166,7 @@ DAMAGES: dict[str, Callable[[str], str]] = {
     "a number": lambda text: text.replace(f'"{CREATED}"', "3"),
     "a field more": lambda text: text + 'note = "x"\n',
     "a field less": lambda text: text[text.index("\n") + 1 :],
-    "no principal": lambda text: text.replace("server:a", "server:"),
+    "not a principal": lambda text: text.replace("server:a", "server:"),
     "no time": lambda text: text.replace(CREATED, "2026-02-30T12:00:00Z"),
     "another time zone": lambda text: text.replace(CREATED, "2026-01-31T12:00:00+05:00"),
     "a short key": lambda text: re.sub('(curve_secret = ").', r"\1", text),
@@ -185,7 +185,7 @@ def test_a_damaged_secret_is_refused_in_one_sentence_that_quotes_nothing_of_it(
     path = secret_path(tmp_path, server("a"))
     path.write_bytes(DAMAGES[damage](path.read_text()).encode(errors="surrogateescape"))
     said = refusal(tmp_path)
-    assert said.startswith(f"{path} is no file of keys: ")
+    assert said.startswith(f"{path} is not a valid key file: ")
     assert stored.curve_secret.decode()[:8] not in said
 
 
@@ -197,7 +197,7 @@ def test_what_is_no_regular_file_is_refused_and_nobody_waits_for_it(tmp_path: Pa
 
 
 def test_a_secret_is_no_public_file(tmp_path: Path, stored: SecretKeys) -> None:
-    with pytest.raises(KeysError, match="holds a secret key, which stays where it is") as refused:
+    with pytest.raises(KeysError, match="contains a secret key, which must not be shared") as refused:
         load_public(secret_path(tmp_path, server("a")))
     assert stored.curve_secret.decode() not in str(refused.value)
 
@@ -229,7 +229,7 @@ def test_a_full_allow_list_takes_no_more(tmp_path: Path) -> None:
     for i in range(ALLOWED_FILES_MAX - 1):
         (allowed_directory(tmp_path) / f"{i}").touch()
     save_allowed(tmp_path, public)
-    with pytest.raises(KeysError, match="10000 are allowed: revoke some"):
+    with pytest.raises(KeysError, match=r"limit 10000\); revoke unused keys"):
         save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
 
 

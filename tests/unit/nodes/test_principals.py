@@ -33,7 +33,7 @@ def test_what_is_written_is_read(text: str) -> None:
 
 @pytest.mark.parametrize("text", BAD)
 def test_anything_else_is_refused_in_one_sentence(text: str) -> None:
-    with pytest.raises(ValueError, match="is no principal") as refused:
+    with pytest.raises(ValueError, match="is not a principal") as refused:
         principal(text)
     assert "\n" not in str(refused.value)
 
@@ -45,7 +45,7 @@ def test_keys_are_read_whatever_application_they_are_for(text: str) -> None:
 
 @pytest.mark.parametrize("text", ["", "server", "server:a/b", "user:", "user:..", "user:a//b", "User:ana", "a-b:c"])
 def test_but_not_what_no_application_could_mean(text: str) -> None:
-    with pytest.raises(ValueError, match="is no principal"):
+    with pytest.raises(ValueError, match="is not a principal"):
         principals.principal(text)
 
 
