@@ -1,1 +1,1 @@
-"""The configuration of a cluster (names, endpoints, timings, limits) and its file `aulario.toml`."""
+"""Cluster configuration (names, endpoints, timing, limits) and the `aulario.toml` file."""

@@ -1,7 +1,7 @@
-"""The configuration of a cluster: names, endpoints, directories and timings, checked against each other.
+"""Immutable cluster configuration, with defaults and consistency checks.
 
-`nodes.config.file` reads these frozen values from `aulario.toml`, and writes them. Endpoints are ZeroMQ's
-(`tcp://127.0.0.1:5555`), HTTP endpoints are URLs, and `data` is an absolute directory.
+`nodes.config.file` loads these values from `aulario.toml` and writes them back. Endpoints are ZeroMQ addresses
+(`tcp://127.0.0.1:5555`), HTTP endpoints are URLs, and `data` is an absolute directory path.
 """
 
 from __future__ import annotations
@@ -29,17 +29,21 @@ MILLISECONDS_MAX = 3_600_000
 LIMIT_MAX = 1_000_000_000
 WORKERS_MAX = 64
 FACULTIES_MAX = 900
-"""Faculties in one file. Their default ports, 6000 to 6899, end before the heartbeats' port 7000."""
+"""Maximum number of faculties. Their default ports, 6000 to 6899, stay below the heartbeat port 7000."""
 
 ASYNC = "async"
 PATTERNS = (ASYNC, "lbb")
 BOTH = "both"
-"""For all faculties together: odd ids use the pattern async, even ones lbb."""
+"""A pattern choice for all faculties at once: odd ids use async and even ids use lbb."""
 
 CURVE, NONE, NONE_EXPOSED = "curve", "none", "none-exposed"
 SECURITY = (CURVE, NONE, NONE_EXPOSED)
-"""CURVE: every connection is encrypted, and both ends prove their keys. NONE: neither, for a laboratory on one host.
-NONE_EXPOSED: neither, although other hosts can reach the cluster."""
+"""The security modes.
+
+CURVE          all connections are encrypted and both ends are authenticated
+NONE           no encryption or authentication, for test setups on a single host
+NONE_EXPOSED   like NONE, but the cluster may be reachable from other hosts
+"""
 
 DEFAULT_SECURITY = CURVE
 ROOMS, CHAT = "rooms", "chat"
@@ -48,21 +52,27 @@ WORKERS_FOR = ("lbb", "all")
 SERVERS_MIN = 2
 
 _FACULTY_HTTP_OFFSETS = (*range(30, 100), *range(2, 10), *range(12, 20), 100)
-"""The faculties' HTTP ports, from a base port on: those that servers, witness and base + 100 + id leave free."""
+"""Offsets of the faculties' HTTP ports from the base port.
+
+They avoid the ports of the servers and the witness, and the faculties' own endpoints at base + 100 + id.
+"""
 
 FACULTIES_WITH_BASE_MAX = len(_FACULTY_HTTP_OFFSETS)
 
 TIMING_ORDERS = (*ORDERS, Order("retry", "answer"))
-"""Pairs of times of which one must be shorter."""
+"""Pairs of timing settings in which the first must be shorter than the second (or equal, where allowed)."""
 
 
 Programs: TypeAlias = Mapping[int, str] | Mapping[int | str, str]
-"""Names by number, or by a university's own code."""
+"""Program names, keyed by numeric id or by the university's own code."""
 
 
 class ConfigError(EsError):
-    """An invalid configuration. `key` is the dotted path of the value, `why` a sentence, and `against` the keys of the
-    values that it contradicts."""
+    """The configuration is invalid.
+
+    `key` is the dotted path of the setting, `why` describes the problem, and `against` lists the keys of any
+    conflicting settings.
+    """
 
     code = "CONFIG"
 
@@ -75,10 +85,10 @@ class ConfigError(EsError):
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """Every time of the protocol, in milliseconds, and `hb_liveness`, a number of heartbeats.
+    """Protocol intervals and timeouts in milliseconds, except `hb_liveness`, which counts heartbeats.
 
-    Defaults suit one host or a LAN (docs/replication.md). Safety never depends on them; availability and
-    leased reads (R7) do. Raises ConfigError if they contradict each other.
+    The defaults suit a single host or a LAN (docs/replication.md). Safety never depends on these values; availability
+    and lease-based reads (R7) do. Raises ConfigError if they conflict.
     """
 
     beacon_ms: int = 50
@@ -104,7 +114,7 @@ class Timing:
             raise ConfigError(
                 "timing.hb_liveness",
                 f"hb_interval_ms x hb_liveness is {silence_ms} ms; it must not exceed grace_ms ({self.grace_ms}), "
-                "or a faculty still waits for a server that has been replaced",
+                "or faculties would keep waiting for a server that has been replaced",
                 ("timing.hb_interval_ms", "timing.grace_ms"),
             )
 
@@ -123,15 +133,15 @@ PROFILES: Mapping[str, Timing] = {
         beacon_ms=100, lease_ms=800, stall_ms=800, shrink_ms=1_000, grace_ms=1_500, hb_interval_ms=100, hb_liveness=12
     ),
 }
-"""Named timings. `slow` is for machines (and tests) that pause: a paused process does not count as dead."""
+"""Named timing presets. `slow` keeps paused processes on slow machines (and in tests) from counting as failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """What one key may ask of one process: requests a second, requests at once after a pause, and requests under way.
-    Without keys, this holds for each connection. Raises ConfigError below 1.
+    """Per-key limits in each process: sustained request rate, burst size, and requests in flight.
 
-    The defaults are more than a whole cluster was measured to take, so they limit no key by themselves.
+    If security is disabled, they apply per connection. Raises ConfigError for values out of range. The defaults exceed
+    the measured capacity of a whole cluster, so they throttle no key by themselves.
     """
 
     requests_per_s: int = 30_000
@@ -147,7 +157,7 @@ class Limits:
 
 @dataclass(frozen=True, slots=True)
 class ServerConfig:
-    """One data node: its five ZeroMQ endpoints, its HTTP endpoint and its data directory."""
+    """Configuration of one server: five ZeroMQ endpoints, an HTTP endpoint and a data directory."""
 
     name: str
     requests: str
@@ -161,7 +171,7 @@ class ServerConfig:
 
 @dataclass(frozen=True, slots=True)
 class WitnessConfig:
-    """The witness: its endpoints, and the directory of its register."""
+    """Configuration of the witness: its endpoints, and the directory where it records the current primary."""
 
     endpoint: str
     http: str
@@ -170,7 +180,10 @@ class WitnessConfig:
 
 @dataclass(frozen=True, slots=True)
 class FacultyConfig:
-    """One faculty: `pattern` is `async` or `lbb` (A4); `programs` maps known ids or codes to names (A21)."""
+    """Configuration of one faculty.
+
+    `pattern` is `async` or `lbb` (A4). `programs` maps known program ids or codes to names (A21).
+    """
 
     id: int
     name: str
@@ -183,8 +196,10 @@ class FacultyConfig:
 
 @dataclass(frozen=True, slots=True)
 class PartConfig:
-    """A further process of the application: its endpoints, and its directory if it stores data. A `standby` is started
-    only when it has to replace another process."""
+    """Configuration of an application's auxiliary service: its endpoints and optional data directory.
+
+    A `standby` service is started only to replace another one.
+    """
 
     name: str
     endpoint: str
@@ -195,20 +210,20 @@ class PartConfig:
 
 @dataclass(frozen=True, slots=True)
 class ClusterConfig:
-    """A whole cluster. Raises ConfigError if two parts contradict each other.
+    """Configuration of a whole cluster. Raises ConfigError if settings conflict.
 
     security     one of SECURITY
-    keys         the directory that nodes.keys.public_keys describes
-    preferred    the node configured as central server: the first primary, and PRIMARY in heartbeats
-    term         the term of a request that names none
-    terms        the only terms that requests may name; None: any, and its first request opens it
-    catalog      a CSV file of rooms; None: 380 classrooms and 60 labs (A1)
-    workers      the size of the request-reply pool (A5)
-    base_port    the first port for everything that is added without ports of its own; None: the usual ports
-    time_zone    the IANA name of the zone in which people see times; None: each machine's own
-    application  what the cluster does
-    parts        further processes, which only this application has
-    engine       what holds the log; None: the servers do, and the witness says who may lead
+    keys         the key directory (see nodes.keys.public_keys)
+    preferred    the server that is the first primary, and is labelled PRIMARY in heartbeats
+    term         the default term for requests that do not name one
+    terms        the only terms that requests may name; None allows any, and a term's first request opens it
+    catalog      a CSV file or spreadsheet of rooms; None means 380 classrooms and 60 labs (A1)
+    workers      the size of the request-reply worker pool (A5)
+    base_port    the start of the port range for endpoints that are not set explicitly; None uses the standard ports
+    time_zone    the IANA time zone for displayed times; None uses each machine's local zone
+    application  the application that the cluster runs
+    parts        auxiliary services of that application
+    engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
     """
 
     cluster_id: str
@@ -234,37 +249,36 @@ class ClusterConfig:
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:
-            raise ConfigError("term", f"{self.term!r} is none of terms", ("terms",))
+            raise ConfigError("term", f"{self.term!r} is not listed in terms", ("terms",))
         if not SERVERS_MIN <= len(self.servers) <= MEMBERS_MAX:
-            raise ConfigError("servers", f"a cluster has {SERVERS_MIN} to {MEMBERS_MAX}, not {len(self.servers)}")
+            raise ConfigError("servers", f"must list {SERVERS_MIN} to {MEMBERS_MAX} servers, not {len(self.servers)}")
         if len(self.faculties) > FACULTIES_MAX:
-            raise ConfigError("faculties", f"at most {FACULTIES_MAX} fit one file, not {len(self.faculties)}")
+            raise ConfigError("faculties", f"must list at most {FACULTIES_MAX} faculties, not {len(self.faculties)}")
         if not 1 <= self.workers <= WORKERS_MAX:
             raise ConfigError("workers", f"must be between 1 and {WORKERS_MAX}, not {self.workers}")
-        _distinct((f"servers[{i}].name", server.name) for i, server in enumerate(self.servers))
-        _distinct((f"faculties[{i}].id", faculty.id) for i, faculty in enumerate(self.faculties))
-        _distinct((f"parts[{i}].name", part.name) for i, part in enumerate(self.parts))
-        _distinct(self.endpoints())
-        _distinct(self.directories())
+        _check_unique((f"servers[{i}].name", server.name) for i, server in enumerate(self.servers))
+        _check_unique((f"faculties[{i}].id", faculty.id) for i, faculty in enumerate(self.faculties))
+        _check_unique((f"parts[{i}].name", part.name) for i, part in enumerate(self.parts))
+        _check_unique(self.endpoints())
+        _check_unique(self.directories())
         if self.preferred not in {server.name for server in self.servers}:
             names = ", ".join(server.name for server in self.servers)
-            raise ConfigError("preferred", f"{self.preferred!r} is no server of this cluster ({names})")
+            raise ConfigError("preferred", f"{self.preferred!r} is not a server of this cluster ({names})")
         if self.security == NONE:
             self._refuse_exposure()
 
     def _refuse_exposure(self) -> None:
-        """Without keys, every host that reaches an endpoint may use it. So other hosts must not, unless the user says
-        so."""
-        for key, place in self.endpoints():
-            if not key.endswith(".http") and not _is_loopback(place):
+        """Raise ConfigError for endpoints that are not on loopback: without keys, any host could use them."""
+        for key, address in self.endpoints():
+            if not key.endswith(".http") and not _is_loopback(address):
                 why = (
-                    f"{NONE!r} lets anybody speak who reaches {key} at {place}: "
-                    f"{CURVE!r} asks for keys, {NONE_EXPOSED!r} does without them even so"
+                    f"{NONE!r} would expose {key} at {address} without authentication; "
+                    f"use {CURVE!r} to require keys, or {NONE_EXPOSED!r} to accept the risk"
                 )
                 raise ConfigError("security", why, (key,))
 
     def server(self, name: str) -> ServerConfig:
-        """The server of that name. Raises ConfigError."""
+        """Return the server with this name. Raises ConfigError if there is none."""
         for server in self.servers:
             if server.name == name:
                 return server
@@ -272,12 +286,12 @@ class ClusterConfig:
         raise ConfigError("servers", f"there is no server {name!r} (known: {names})")
 
     def rank(self, server: ServerConfig) -> int:
-        """Of servers that could lead, the one of the lowest rank is to: first the preferred one."""
-        others = [one.name for one in self.servers if one.name != self.preferred]
+        """Return a server's priority for becoming primary. Lower ranks go first, and the preferred server has 0."""
+        others = [other.name for other in self.servers if other.name != self.preferred]
         return [self.preferred, *others].index(server.name)
 
     def faculty(self, faculty_id: int) -> FacultyConfig:
-        """The faculty with that id. Raises ConfigError."""
+        """Return the faculty with this id. Raises ConfigError if there is none."""
         for faculty in self.faculties:
             if faculty.id == faculty_id:
                 return faculty
@@ -285,7 +299,7 @@ class ClusterConfig:
         raise ConfigError("faculties", f"there is no faculty {faculty_id} (known: {ids or 'none'})")
 
     def part(self, name: str) -> PartConfig:
-        """The application's process of that name. Raises ConfigError."""
+        """Return the auxiliary service with this name. Raises ConfigError if there is none."""
         for part in self.parts:
             if part.name == name:
                 return part
@@ -293,7 +307,7 @@ class ClusterConfig:
         raise ConfigError("parts", f"there is no part {name!r} (known: {names or 'none'})")
 
     def endpoints(self) -> Iterator[tuple[str, str]]:
-        """(key, host:port) of every endpoint."""
+        """Yield (configuration key, host:port) for every endpoint."""
         for i, server in enumerate(self.servers):
             for name in ("requests", "heartbeats", "batches", "beacons", "repair", "http"):
                 yield f"servers[{i}].{name}", urlsplit(getattr(server, name)).netloc
@@ -307,7 +321,7 @@ class ClusterConfig:
             yield f"parts[{i}].http", urlsplit(part.http).netloc
 
     def directories(self) -> Iterator[tuple[str, Path]]:
-        """(key, directory) of every directory with data."""
+        """Yield (configuration key, path) for every data directory and the key directory."""
         for i, server in enumerate(self.servers):
             yield f"servers[{i}].data", server.data
         yield "witness.data", self.witness.data
@@ -319,16 +333,16 @@ class ClusterConfig:
         yield "keys", self.keys
 
 
-def _distinct(pairs: Iterator[tuple[str, object]]) -> None:
+def _check_unique(pairs: Iterator[tuple[str, object]]) -> None:
     seen: dict[object, str] = {}
     for key, value in pairs:
         if value in seen:
-            raise ConfigError(key, f"{value} is already {seen[value]}")
+            raise ConfigError(key, f"{value} is already used by {seen[value]}")
         seen[value] = key
 
 
-def _is_loopback(place: str) -> bool:
-    host = urlsplit(f"//{place}").hostname
+def _is_loopback(address: str) -> bool:
+    host = urlsplit(f"//{address}").hostname
     try:
         return host == "localhost" or ip_address(host or "").is_loopback
     except ValueError:
@@ -336,17 +350,17 @@ def _is_loopback(place: str) -> bool:
 
 
 class FacultyName(NamedTuple):
-    """The name of a faculty, and its programs by id or code."""
+    """A faculty's name, and its program names by id or code."""
 
     name: str
     programs: Programs
 
 
 def http_address(url: str) -> tuple[str, int]:
-    """(host, port) of an HTTP endpoint of the configuration."""
+    """Split a configured HTTP endpoint into (host, port)."""
     parts = urlsplit(url)
-    assert parts.hostname is not None, f"{url} was checked when it was read"
-    assert parts.port is not None, f"{url} was checked when it was read"
+    assert parts.hostname is not None, f"{url} should have been validated on load"
+    assert parts.port is not None, f"{url} should have been validated on load"
     return parts.hostname, parts.port
 
 
@@ -359,7 +373,10 @@ def _http(port: int) -> str:
 
 
 def default_server(index: int, name: str, directory: Path, base_port: int | None = None) -> ServerConfig:
-    """The index-th server (from 0) on this host: the usual ports, each + 10 per server, or those from a base on."""
+    """Return the default configuration of the server at `index` (from 0) on this host.
+
+    Its ports are the standard ones plus 10 per index, or are derived from `base_port`.
+    """
     if base_port is None:
         requests, heartbeats, batches, beacons, repair, http = (
             port + 10 * index for port in (5555, 7000, 5556, 5557, 5558, 9600)
@@ -368,7 +385,7 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
         requests, heartbeats, batches, beacons, repair, http = (
             base_port + offset + index for offset in (0, 10, 20, 22, 24, 27)
         )
-    else:  # six in a row, downwards from the pages' port: the highest faculties may need them, too
+    else:  # six consecutive ports, counting down from the web port; they overlap those of the highest faculty ids
         first = base_port + BASE_PORTS - 2 - 6 * (index - 1)
         requests, heartbeats, batches, beacons, repair, http = range(first, first + 6)
     return ServerConfig(
@@ -384,7 +401,7 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
 
 
 def default_witness(directory: Path, base_port: int | None = None) -> WitnessConfig:
-    """The witness on this host."""
+    """Return the default configuration of the witness on this host."""
     port, http = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
     return WitnessConfig(_tcp(port), _http(http), directory / "witness")
 
@@ -397,10 +414,13 @@ def default_faculty(
     known: FacultyName | None = None,
     places: tuple[str, str] | None = None,
 ) -> FacultyConfig:
-    """The faculty with that id on this host. `places` are its endpoint and its HTTP endpoint. Raises ConfigError if it
-    needs default ones and has none."""
+    """Return the default configuration of a faculty on this host.
+
+    `places` overrides its (endpoint, HTTP endpoint). Raises ConfigError if `places` is omitted and the id has no
+    default ports.
+    """
     known = known or FacultyName(f"Facultad {faculty_id}", {})
-    endpoint, http = places or _default_places(faculty_id, base_port)
+    endpoint, http = places or _default_endpoints(faculty_id, base_port)
     return FacultyConfig(
         id=faculty_id,
         name=known.name,
@@ -413,11 +433,11 @@ def default_faculty(
 
 
 def pattern_of(faculty_id: int, wanted: str) -> str:
-    """The pattern of a faculty if one of PATTERNS or BOTH is wanted for all."""
+    """Return a faculty's pattern, given the cluster-wide choice `wanted`: one of PATTERNS, or BOTH."""
     return PATTERNS[(faculty_id - 1) % 2] if wanted == BOTH else wanted
 
 
-def _default_places(faculty_id: int, base_port: int | None) -> tuple[str, str]:
+def _default_endpoints(faculty_id: int, base_port: int | None) -> tuple[str, str]:
     if base_port is None:
         if faculty_id > FACULTIES_MAX:
             raise ConfigError("faculties", f"ids over {FACULTIES_MAX} have no default ports")
@@ -426,7 +446,7 @@ def _default_places(faculty_id: int, base_port: int | None) -> tuple[str, str]:
         raise ConfigError(
             "faculties",
             f"faculty {faculty_id} does not fit the {BASE_PORTS} ports from {base_port}: ids go up to "
-            f"{FACULTIES_WITH_BASE_MAX}, for each needs a port for its programs and one for HTTP",
+            f"{FACULTIES_WITH_BASE_MAX}, because each faculty needs one port for its programs and one for HTTP",
         )
     return _tcp(base_port + 100 + faculty_id), _http(base_port + _FACULTY_HTTP_OFFSETS[faculty_id - 1])
 
@@ -442,9 +462,9 @@ def one_host(
     names: Mapping[int, FacultyName] | None = None,
     servers: int = SERVERS_MIN,
 ) -> ClusterConfig:
-    """A working cluster on this machine: servers `a`, `b` …, the witness, faculties 1 … n.
+    """Return a configuration for a cluster on this machine: servers `a`, `b` …, the witness and faculties 1 … n.
 
-    Every directory lies below `directory`. Raises ConfigError if the ports do not fit.
+    All data directories are under `directory`. Raises ConfigError if the ports do not fit.
     """
     if not 0 <= faculties <= FACULTIES_MAX:
         raise ConfigError("faculties", f"must be between 0 and {FACULTIES_MAX}, not {faculties}")
@@ -470,6 +490,6 @@ def one_host(
 
 
 def check_base_port(base_port: int) -> None:
-    """Raise ConfigError unless base … base + 199 are ports."""
+    """Raise ConfigError unless all ports from `base_port` to `base_port` + 199 are valid."""
     if not 1 <= base_port <= PORT_MAX + 1 - BASE_PORTS:
         raise ConfigError("base_port", f"must be between 1 and {PORT_MAX + 1 - BASE_PORTS}, not {base_port}")

@@ -1,4 +1,4 @@
-"""Where the log is if an engine holds it: the table `[engine]` of `aulario.toml`."""
+"""The `[engine]` table of `aulario.toml`, which stores the log in NATS JetStream."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ ENGINE_REPLICAS = (1, 3, 5)
 
 @dataclass(frozen=True, slots=True)
 class EngineConfig:
-    """A stream of NATS JetStream.
+    """Settings for the NATS JetStream stream that stores the log.
 
-    urls         of NATS's servers
-    stream       the stream's name, with which its subjects begin
-    replicas     how many NATS servers hold it
-    credentials  a file with the account's JWT and seed; None: there is none, or it is in the URLs
-    ca           a file with the authority that NATS's certificates are from; None: one that this system knows
+    urls         the URLs of the NATS servers
+    stream       the stream's name, also the prefix of its subjects
+    replicas     the number of NATS servers that store the stream
+    credentials  a file with the account's JWT and seed; None if the URLs contain the credentials or none are needed
+    ca           the CA certificate file for verifying the NATS servers; None uses the system's trusted CAs
     """
 
     urls: tuple[str, ...]

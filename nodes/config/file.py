@@ -1,7 +1,8 @@
-"""Reads and writes `aulario.toml`.
+"""Read and write `aulario.toml`.
 
-Precedence: command line, then environment `AULARIO_*`, then file, then defaults. An error names the source of the value
-(file and line, variable or option), its key, and what is wrong. For an unknown key it names the nearest known one.
+Precedence, highest first: command line, `AULARIO_*` environment variables, file, defaults. An error message names the
+value's source (file and line, variable or option), its key, and the problem. For an unknown key, it suggests the
+closest known one.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ FILE_BYTES_MAX = 1 << 20
 FACULTY_ID_MAX = (1 << 31) - 1
 ENVIRONMENT_PREFIX = "AULARIO_"
 ENVIRONMENT_OPTIONS = frozenset({"AULARIO_CONFIG", "AULARIO_DIR"})
-"""Variables that only the command line reads: they say where the configuration is."""
+"""Variables that locate the configuration. They are read by the CLI and are not settings."""
 
 _WHOLE_NUMBER = re.compile(r"-?[0-9]{1,18}")
 
@@ -71,11 +72,12 @@ def load(
     root: Path | None = None,
     names: Mapping[int, FacultyName] | None = None,
 ) -> ClusterConfig:
-    """The configuration of a cluster. Without a file, the defaults for one host.
+    """Load and validate a cluster's configuration. If `path` is None, start from the single-host defaults.
 
-    overrides   values from the command line by dotted key (`{"timing.profile": "slow"}`)
-    root        the directory for relative paths; by default that of the file, or the current one
+    overrides   command-line values by dotted key, such as `{"timing.profile": "slow"}`
+    root        the base for relative paths; defaults to the file's directory, or else the current one
     names       the names of the default faculties, by id
+
     Raises ConfigError.
     """
     text = "" if path is None else _read(path)
@@ -86,36 +88,38 @@ def load(
     except ValueError:  # the only other error that tomllib raises
         raise ConfigError("", f"{path}: a number has too many digits") from None
     except RecursionError:
-        raise ConfigError("", f"{path}: too many brackets within each other") from None
-    source = _Source(path, text)
-    variables = environ if tree.get("application", ROOMS) == ROOMS else {}  # other applications have none
-    layers = [_Layer(tree, None), *_environment_layers(variables), *_override_layers(overrides)]
+        raise ConfigError("", f"{path}: brackets are nested too deeply") from None
+    source = _ConfigSource(path, text)
+    variables = environ if tree.get("application", ROOMS) == ROOMS else {}  # variables apply only to rooms
+    layers = [_ConfigLayer(tree, None), *_environment_layers(variables), *_override_layers(overrides)]
     try:
         refuse_unknown_keys(tree, "", TOP)
         for layer in layers[1:]:
             source.origins.update(dict.fromkeys(_leaves(layer.tree), layer.origin or ""))
-        below = root or (path.parent if path is not None else Path())
-        return _cluster(layers, below.absolute(), names or {})
+        base = root or (path.parent if path is not None else Path())
+        return _cluster(layers, base.absolute(), names or {})
     except ConfigError as error:
         raise ConfigError("", source.locate(error)) from None
 
 
 def sets_nothing(path: Path) -> bool:
-    """Whether a file that `load` has read sets no key. Raises ConfigError if it cannot be read again."""
+    """Return whether a file already validated by `load` has no settings. Raises ConfigError if unreadable."""
     return not tomllib.loads(_read(path))
 
 
 def render(config: ClusterConfig, root: Path) -> str:
-    """The configuration as TOML with every value. `load` with that root gives an equal one. Directories below `root`
-    are relative to it, so that the whole directory can be moved."""
+    """Serialize a configuration as TOML with every value explicit. `load` with the same `root` restores it.
+
+    Paths under `root` are written as relative paths, so that the whole directory can be moved.
+    """
 
     def pairs(part: Any) -> list[str]:
         values = ((item.name, getattr(part, item.name)) for item in fields(part))
         return [f"{key} = {_toml(value, root)}" for key, value in values if isinstance(value, str | int | Path)]
 
-    own = [pair for pair in pairs(config) if pair != f'application = "{ROOMS}"']
+    entries = [pair for pair in pairs(config) if pair != f'application = "{ROOMS}"']
     terms = [] if config.terms is None else [f"terms = {_toml_list(config.terms, root)}"]
-    lines = [*own, *terms, "", "[timing]", *pairs(config.timing), "", "[limits]", *pairs(config.limits)]
+    lines = [*entries, *terms, "", "[timing]", *pairs(config.timing), "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
     lines += ["", "[witness]", *pairs(config.witness)]
@@ -125,7 +129,7 @@ def render(config: ClusterConfig, root: Path) -> str:
         lines += ["", "[engine]", f"urls = {_toml_list(engine.urls, root)}", *pairs(engine)]
     if config.web != WebConfig():
         lines += ["", "[web]", *pairs(config.web), f"hosts = {_toml_list(config.web.hosts, root)}", "", "[web.people]"]
-        lines += [f"{_toml(name, root)} = {_toml_list(own, root)}" for name, own in config.web.people.items()]
+        lines += [f"{_toml(name, root)} = {_toml_list(entries, root)}" for name, entries in config.web.people.items()]
     if not config.faculties:
         lines.insert(0, "faculties = []")
     for faculty in config.faculties:
@@ -150,18 +154,18 @@ def _toml_list(values: Iterable[str], root: Path) -> str:
 
 
 def _syntax_error(path: Path | None, message: str) -> str:
-    """tomllib says `what (at line 3, column 5)`; the line belongs after the file's name."""
-    what, _, place = message.partition(" (at line ")
-    return f"{path}:{place.partition(',')[0]}: {what}" if place else f"{path}: {message}"
+    """Reformat tomllib's `message (at line 3, column 5)` as `path:3: message`."""
+    problem, _, position = message.partition(" (at line ")
+    return f"{path}:{position.partition(',')[0]}: {problem}" if position else f"{path}: {message}"
 
 
-class _Layer(NamedTuple):
+class _ConfigLayer(NamedTuple):
     tree: Mapping[str, Any]
     origin: str | None
 
 
-class _Source:
-    """Finds out what set a key: a line of the file, a variable or an option."""
+class _ConfigSource:
+    """Find where a key was set: a line of the file, an environment variable or a command-line option."""
 
     def __init__(self, path: Path | None, text: str) -> None:
         self._path = path
@@ -169,30 +173,32 @@ class _Source:
         self.origins: dict[str, str] = {}
 
     def locate(self, error: ConfigError) -> str:
-        """The whole sentence: origin, key, reason. If two values contradict each other, it names one that was set."""
+        """Return the error message prefixed with its source. For a conflict, use a key that was set explicitly."""
         keys = (error.key, *error.against)
         origin = next((self.origins[key] for key in keys if key in self.origins), None)
         if origin is not None:
             return f"{origin}: {error}"
         if self._path is None:
             return str(error)
-        line = next((line for key in keys if (line := self._line_of(_steps(key)))), self._line_near(error.key))
+        line = next((line for key in keys if (line := self._line_of(_key_path(key)))), self._line_near(error.key))
         return f"{self._path}{f':{line}' if line else ''}: {error}"
 
     def _line_near(self, key: str) -> int | None:
-        """The line of a key, or of its table if the file does not set the key."""
-        steps = _steps(key)
+        """Return the line number of a key, or of its enclosing table if the file does not set the key."""
+        steps = _key_path(key)
         return next((line for end in range(len(steps), 0, -1) if (line := self._line_of(steps[:end]))), None)
 
     def _line_of(self, steps: list[str]) -> int | None:
-        """The line that sets a key, or None. It is the last line of the shortest beginning of the file that has the
-        key: tomllib gives no line numbers."""
+        """Return the number of the line that sets a key, or None.
+
+        tomllib reports no line numbers, so this bisects for the shortest prefix of the file that contains the key.
+        """
         counts = range(1, len(self._lines) + 1)
-        place = bisect_left(counts, True, key=lambda count: self._sets_by(count, steps))
-        return counts[place] if place < len(counts) else None
+        index = bisect_left(counts, True, key=lambda count: self._sets_by(count, steps))
+        return counts[index] if index < len(counts) else None
 
     def _sets_by(self, count: int, steps: list[str]) -> bool:
-        """Whether the first `count` lines set a key. Further lines are added until the last statement is complete."""
+        """Return whether the first `count` lines set a key, extending them until the last statement is complete."""
         for end in range(count, len(self._lines) + 1):
             try:
                 return _has(tomllib.loads("\n".join(self._lines[:end])), steps)
@@ -201,7 +207,7 @@ class _Source:
         return False
 
 
-def _steps(key: str) -> list[str]:
+def _key_path(key: str) -> list[str]:
     return key.replace("[", ".").replace("]", "").split(".")
 
 
@@ -227,7 +233,7 @@ def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterable[str]:
 def _read(path: Path) -> str:
     try:
         if not S_ISREG(path.stat().st_mode) and not path.is_dir():
-            raise ConfigError("", f"{path}: not a regular file")  # reading a pipe or a device may never end
+            raise ConfigError("", f"{path}: not a regular file")  # reading a pipe or a device could block forever
         with path.open("rb") as file:
             data = file.read(FILE_BYTES_MAX + 1)
         text = decoded(data)
@@ -240,35 +246,35 @@ def _read(path: Path) -> str:
     return text
 
 
-def _environment_layers(environ: Mapping[str, str]) -> Iterable[_Layer]:
+def _environment_layers(environ: Mapping[str, str]) -> Iterable[_ConfigLayer]:
     known = {ENVIRONMENT_PREFIX + key.replace(".", "_").upper(): key for key in SCALARS}
-    profile = ENVIRONMENT_PREFIX + "TIMING_PROFILE"  # first, because single times change it
+    profile = ENVIRONMENT_PREFIX + "TIMING_PROFILE"  # applied first, so that individual timings override it
     for variable in sorted(environ, key=lambda variable: (variable != profile, variable)):
         if not variable.startswith(ENVIRONMENT_PREFIX) or variable in ENVIRONMENT_OPTIONS:
             continue
         if variable not in known:
             near = nearest(variable, (*known, *ENVIRONMENT_OPTIONS))
-            raise ConfigError("", f"environment variable {variable}: not known{near}")
+            raise ConfigError("", f"environment variable {variable}: unknown setting{near}")
         yield _layer(known[variable], environ[variable], f"environment variable {variable}")
 
 
-def _override_layers(overrides: Mapping[str, object]) -> Iterable[_Layer]:
+def _override_layers(overrides: Mapping[str, object]) -> Iterable[_ConfigLayer]:
     for key, value in overrides.items():
-        assert key in SCALARS, f"{key} is no key of the configuration"
+        assert key in SCALARS, f"{key} is not a configuration key"
         yield _layer(key, value, "command line")
 
 
-def _layer(key: str, value: object, origin: str) -> _Layer:
+def _layer(key: str, value: object, origin: str) -> _ConfigLayer:
     if isinstance(value, str) and key in WHOLE_NUMBERS and _WHOLE_NUMBER.fullmatch(value):
         value = int(value)
     table, _, name = key.rpartition(".")
-    return _Layer({table: {name: value}} if table else {name: value}, origin)
+    return _ConfigLayer({table: {name: value}} if table else {name: value}, origin)
 
 
 # --- from layers to a configuration ---------------------------------------------------------------
 
 
-def _cluster(layers: list[_Layer], root: Path, names: Mapping[int, FacultyName]) -> ClusterConfig:
+def _cluster(layers: list[_ConfigLayer], root: Path, names: Mapping[int, FacultyName]) -> ClusterConfig:
     file = layers[0].tree
     scalars: dict[str, Any] = {}
     for layer in layers:
@@ -317,8 +323,8 @@ def _web(value: object, root: Path) -> WebConfig:
     return WebConfig(**given | ({"socket": root / given["socket"]} if "socket" in given else {}))
 
 
-def _timing(layers: list[_Layer]) -> Timing:
-    """The profile of a layer replaces all times of the layers before. Its single times then change the profile."""
+def _timing(layers: list[_ConfigLayer]) -> Timing:
+    """Merge the timing settings. A layer's profile resets all values, and its individual settings then apply."""
     values = asdict(PROFILES["default"])
     for layer in layers:
         checked = checked_table(layer.tree.get("timing", {}), "timing.", TIMING)
@@ -328,7 +334,7 @@ def _timing(layers: list[_Layer]) -> Timing:
     return Timing(**values)
 
 
-def _limits(layers: list[_Layer]) -> Limits:
+def _limits(layers: list[_ConfigLayer]) -> Limits:
     values: dict[str, Any] = {}
     for layer in layers:
         values |= checked_table(layer.tree.get("limits", {}), "limits.", LIMITS)
@@ -344,7 +350,7 @@ def _tables(value: object, key: str) -> list[Any]:
 def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerConfig, ...]:
     servers = []
     for i, table in enumerate(_tables(value, "servers")):
-        given = _placed(checked_table(table, f"servers[{i}].", SERVER), root)
+        given = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
         if "name" not in given:
             raise ConfigError(f"servers[{i}].name", "is missing")
         servers.append(replace(default_server(i, given["name"], root, base_port), **given))
@@ -352,7 +358,8 @@ def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerCo
 
 
 def _witness(value: object, root: Path, base_port: int | None) -> WitnessConfig:
-    return replace(default_witness(root, base_port), **_placed(checked_table(value, "witness.", WITNESS), root))
+    given = _resolve_data_path(checked_table(value, "witness.", WITNESS), root)
+    return replace(default_witness(root, base_port), **given)
 
 
 def _faculties(
@@ -360,7 +367,7 @@ def _faculties(
 ) -> tuple[FacultyConfig, ...]:
     faculties = []
     for i, table in enumerate(_tables(value, "faculties")):
-        given = _placed(checked_table(table, f"faculties[{i}].", FACULTY), root)
+        given = _resolve_data_path(checked_table(table, f"faculties[{i}].", FACULTY), root)
         faculty_id = given.get("id")
         if faculty_id is None or not 1 <= faculty_id <= FACULTY_ID_MAX:
             why = "is missing" if faculty_id is None else f"must be between 1 and {FACULTY_ID_MAX}, not {faculty_id}"
@@ -369,7 +376,7 @@ def _faculties(
         try:
             default = default_faculty(faculty_id, root, base_port, known=names.get(faculty_id), places=places)
         except ConfigError as error:
-            raise ConfigError(f"faculties[{i}].endpoint", f"and http must be given: {error.why}") from None
+            raise ConfigError(f"faculties[{i}].endpoint", f"is required, as is http: {error.why}") from None
         faculties.append(replace(default, **given))
     return tuple(faculties)
 
@@ -377,7 +384,7 @@ def _faculties(
 def _parts(value: object, root: Path) -> tuple[PartConfig, ...]:
     parts = []
     for i, table in enumerate(_tables(value, "parts")):
-        given = _placed(checked_table(table, f"parts[{i}].", PART), root)
+        given = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
         for key in ("name", "endpoint", "http"):
             if key not in given:
                 raise ConfigError(f"parts[{i}].{key}", "is missing")
@@ -385,5 +392,5 @@ def _parts(value: object, root: Path) -> tuple[PartConfig, ...]:
     return tuple(parts)
 
 
-def _placed(given: dict[str, Any], root: Path) -> dict[str, Any]:
+def _resolve_data_path(given: dict[str, Any], root: Path) -> dict[str, Any]:
     return {**given, "data": root / given["data"]} if "data" in given else given

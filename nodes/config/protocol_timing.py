@@ -1,4 +1,4 @@
-"""The configuration's milliseconds as the protocol's microseconds."""
+"""Convert the configured timing, in milliseconds, to the replication protocol's microseconds."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from nodes.config.cluster import Timing
 
 
 def protocol_timing(configured: Timing) -> timing.Timing:
-    """The times that replicas and witness need."""
+    """Return the timing that the replicas and the witness use."""
     return timing.Timing(
         beacon_us=configured.beacon_ms * 1_000,
         lease_us=configured.lease_ms * 1_000,

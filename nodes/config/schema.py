@@ -1,8 +1,8 @@
-"""Which keys `aulario.toml` may have, and what each value must be.
+"""The keys that `aulario.toml` accepts, with a validator and a description for each.
 
-A check gives the value to use or raises ValueError with what it must be. Unknown keys are errors that
-name the nearest known one. What a key means stands beside its check; the tables of docs/configuration.md are
-written from both (`python -m tests.docs.configuration_page`).
+A validator returns the value to use, or raises ValueError stating the requirement. An unknown key is an error that
+suggests the closest known key. The tables in docs/configuration.md are generated from this module (`python -m
+tests.docs.configuration_page`).
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ from nodes.config.engine import ENGINE_REPLICAS
 
 TERMS_MAX = 1_000
 SHOWN_CHARS_MAX = 80
-"""How much of a wrong value an error repeats."""
+"""Maximum length of an invalid value quoted in an error message."""
 
 Check = Callable[[object], Any]
 
 
 class Key(NamedTuple):
-    """A key of the file: its check, and for people which values there are and what they do."""
+    """A configuration key: its validator, and the manual's text for its allowed values and its meaning."""
 
     check: Check
     values: str
@@ -46,7 +46,7 @@ class Key(NamedTuple):
 
 
 def _string(value: object) -> str:
-    """The text as a name is spelled: people type it."""
+    """Validate a name and return it in Unicode normal form, because users type names by hand."""
     if not isinstance(value, str):
         raise ValueError(f"must be a string of 1 to {TEXT_CHARS_MAX} printable characters")
     text = composed(value)
@@ -93,14 +93,14 @@ def _endpoint(scheme: str, example: str) -> Check:
     def check(value: object) -> str:
         why = f"must be an endpoint such as {example}"
         if not isinstance(value, str) or not value.isprintable() or " " in value:
-            raise ValueError(why)  # urlsplit would drop what is not printable
+            raise ValueError(why)  # urlsplit would silently drop unprintable characters
         try:
             parts = urlsplit(value)
             port = parts.port
         except ValueError:
             raise ValueError(f"{why} (port 1 to {PORT_MAX})") from None
         if parts.hostname and (parts.hostname == "*" or ":" in parts.hostname):
-            raise ValueError(f"{why}: a host that others can reach, by name or IPv4 address")
+            raise ValueError(f"{why}, with a host name or IPv4 address that peers can reach")
         if parts.scheme != scheme or not parts.hostname or not port or parts.path or parts.query:
             raise ValueError(f"{why} (port 1 to {PORT_MAX})")
         return value
@@ -109,13 +109,13 @@ def _endpoint(scheme: str, example: str) -> Check:
 
 
 def _terms(value: object) -> tuple[str, ...]:
-    names = value.split(",") if isinstance(value, str) else value  # so from the environment
+    names = value.split(",") if isinstance(value, str) else value  # comma-separated in the environment
     if not isinstance(names, list) or not 1 <= len(names) <= TERMS_MAX:
         raise ValueError(f'must be a list of 1 to {TERMS_MAX} terms such as ["2025-1", "2025-2"]')
     try:
         return tuple(dict.fromkeys(map(_string, names)))
     except ValueError as error:
-        raise ValueError(f"each of them {error}") from None
+        raise ValueError(f"each term {error}") from None
 
 
 def _time_zone(value: object) -> str:
@@ -134,7 +134,7 @@ def _path(value: object) -> str:
 def _socket(value: object) -> str:
     path = _path(value)
     if ":" in path:
-        raise ValueError("must be the path of a Unix socket: whoever reaches a TCP port could say that he is anybody")
+        raise ValueError("must be the path of a Unix socket (a TCP port would let any client impersonate any user)")
     return path
 
 
@@ -155,7 +155,7 @@ def _nats_urls(value: object) -> tuple[str, ...]:
 def _stream(value: object) -> str:
     name = _name(value)
     if "." in name:
-        raise ValueError("must not have a '.'")
+        raise ValueError("must not contain '.'")
     return name
 
 
@@ -166,9 +166,9 @@ def _replicas(value: object) -> int:
 
 
 def _people(value: object) -> Mapping[str, tuple[str, ...]]:
-    if not isinstance(value, dict) or not all(isinstance(own, list) for own in value.values()):
+    if not isinstance(value, dict) or not all(isinstance(entries, list) for entries in value.values()):
         raise ValueError('must be a table such as {"ana@example.edu" = ["operator:ana"]}')
-    return {_string(name): tuple(map(_string, own)) for name, own in value.items()}
+    return {_string(name): tuple(map(_string, entries)) for name, entries in value.items()}
 
 
 def _programs(value: object) -> Mapping[int | str, str]:
@@ -178,12 +178,15 @@ def _programs(value: object) -> Mapping[int | str, str]:
 
 
 def _program(key: str, name: object) -> tuple[int | str, str]:
-    """By its number, or by a university's own code, such as CIT1000: its name then begins with it."""
+    """Validate one program, keyed by numeric id or by a university code such as CIT1000.
+
+    A code is prepended to the name unless the name already starts with it.
+    """
     if any(map(str.isalpha, key)) and any(map(str.isdecimal, key)):
         code, text = _string(key), _string(name)
         return code, text if text.startswith(code) else _string(f"{code} {text}")
     if not (key.isascii() and key.isdigit() and len(key) <= len(str(ID_MAX)) and 1 <= int(key) <= ID_MAX):
-        raise ValueError(f"{shown(key)} is no program id: ids are whole numbers from 1 to {ID_MAX}")
+        raise ValueError(f"{shown(key)} is not a program id: ids are whole numbers from 1 to {ID_MAX}")
     return int(key), _string(name)
 
 
@@ -215,9 +218,9 @@ def _limit(means: str) -> Key:
 _HTTP = _http("metrics, health and status; plain HTTP without a password")
 TOP_SCALARS: Mapping[str, Key] = {
     "cluster_id": Key(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
-    "term": Key(_string, _TEXT, "the term of requests that name none"),
+    "term": Key(_string, _TEXT, "the default term, for requests that do not name one"),
     "terms": Key(
-        _terms, f"list of 1 to {TERMS_MAX} names", "the only terms that may be asked for; `term` must be one of them"
+        _terms, f"list of 1 to {TERMS_MAX} names", "the only terms that requests may name; `term` must be one of them"
     ),
     "security": Key(
         _one_of(*SECURITY),
@@ -226,60 +229,60 @@ TOP_SCALARS: Mapping[str, Key] = {
         "host. `none-exposed`: neither, and other hosts may reach the endpoints",
     ),
     "keys": Key(_path, _PATH, "directory of the key files"),
-    "preferred": Key(_name, "name of a server", "the server that leads first; it is PRIMARY in heartbeats"),
+    "preferred": Key(_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
     "workers": Key(
-        _integer, f"1 to {WORKERS_MAX}", "worker processes of each server that decode requests and encode answers"
+        _integer, f"1 to {WORKERS_MAX}", "worker processes per server, which decode requests and encode answers"
     ),
     "workers_for": Key(
         _one_of(*WORKERS_FOR),
         _either(WORKERS_FOR),
-        "whose requests go through the workers: those of the request-reply pattern, or all",
+        "which requests go through the workers: only those of the request-reply pattern, or all",
     ),
     "catalog": Key(
         _path,
         "path of a CSV file or spreadsheet",
         "the [list](lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
-        "`building`, `seats`, or others that say the same",
+        "`building`, `seats`, or equivalent titles",
     ),
     "time_zone": Key(
         _time_zone,
         "IANA name, such as `America/Bogota`",
-        "the zone of all times on pages, in tables, explanations and spreadsheets; JSON and CSV have UTC",
+        "the time zone for web pages, tables, explanations and spreadsheets; JSON and CSV use UTC",
     ),
     "application": Key(
         _one_of(*APPLICATIONS),
         _either(APPLICATIONS),
-        "what the cluster is for: rooms, or [messages](messages.md) for groups",
+        "the application to run: room allocation, or [group messaging](messages.md)",
     ),
     "base_port": Key(
         _integer,
         f"1 to {PORT_MAX + 1 - BASE_PORTS}",
-        f"every endpoint that the file does not name gets a port from here to {BASE_PORTS - 1} above",
+        f"endpoints that the file does not set get ports from `base_port` to `base_port` + {BASE_PORTS - 1}",
     ),
 }
 TIMING: Mapping[str, Key] = {
     "profile": Key(
         _one_of(*PROFILES),
         _either(PROFILES),
-        "where the other values begin; `slow` is for machines that pause",
+        "the preset that supplies the other values; `slow` is for machines that pause",
     ),
-    "beacon_ms": _time("the primary tells the other servers at this interval that it lives"),
-    "lease_ms": _time("a primary answers reads for so long after a beacon that every server in sync acknowledged"),
-    "stall_ms": _time("a server whose disk takes longer for one write falls silent, so that another can take over"),
-    "shrink_ms": _time("a primary waits for so long for a backup's acknowledgement, then goes on without that backup"),
-    "grace_ms": _time("a backup may take over once the primary has been silent for so long"),
-    "hb_interval_ms": _time("the primary sends heartbeats to the faculties at this interval; other servers send fewer"),
+    "beacon_ms": _time("interval between the primary's beacons (liveness messages) to the other servers"),
+    "lease_ms": _time("how long a primary serves reads after a beacon that all in-sync servers acknowledged"),
+    "stall_ms": _time("if one disk write takes longer, the server goes silent so that another can take over"),
+    "shrink_ms": _time("how long a primary waits for a backup's acknowledgement before continuing without it"),
+    "grace_ms": _time("how long the primary must be silent before a backup may take over"),
+    "hb_interval_ms": _time("interval between the primary's heartbeats to the faculties; other servers send fewer"),
     "hb_liveness": Key(
-        _integer, f"1 to {MILLISECONDS_MAX}", "a faculty looks for another server after so many missing heartbeats"
+        _integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"
     ),
-    "ack_timeout_ms": _time("a proposal holds its rooms for so long; the faculty must answer it by then"),
-    "retry_ms": _time("a faculty repeats a request that no server has answered for so long"),
+    "ack_timeout_ms": _time("how long a proposal holds its rooms; the faculty must answer within this time"),
+    "retry_ms": _time("how long a faculty waits for a server's reply before resending a request"),
     "answer_ms": _time("a program gets an answer within this time, `UNKNOWN` if the result is not known by then"),
 }
 LIMITS: Mapping[str, Key] = {
-    "requests_per_s": _limit("requests a second"),
-    "burst_requests": _limit("requests at once after a quiet while"),
-    "in_flight_max": _limit("requests under way"),
+    "requests_per_s": _limit("sustained requests per second"),
+    "burst_requests": _limit("maximum burst of requests after an idle period"),
+    "in_flight_max": _limit("maximum unanswered requests"),
 }
 SCALARS: Mapping[str, Key] = {
     **{name: key for name, key in TOP_SCALARS.items() if name != "application"},
@@ -287,22 +290,22 @@ SCALARS: Mapping[str, Key] = {
     **{f"limits.{name}": key for name, key in LIMITS.items()},
 }
 WHOLE_NUMBERS = frozenset(name for name, key in SCALARS.items() if key.check in (_integer, _milliseconds))
-"""Scalars that an environment variable's text is turned into a number for."""
+"""Keys whose values are converted to integers when they are given as text, as in environment variables."""
 
 SERVER: Mapping[str, Key] = {
     "name": Key(_name, _NAME, "the server's name, as in `aulario server NAME`; required"),
-    "requests": _zmq("requests of faculties and operators"),
-    "heartbeats": _zmq("heartbeats to faculties"),
-    "batches": _zmq("the log's new events, to the other servers"),
-    "beacons": _zmq("the primary's signs of life, to the other servers"),
-    "repair": _zmq("acknowledgements of the other servers, and what they ask for"),
+    "requests": _zmq("receives requests from faculties and operators"),
+    "heartbeats": _zmq("publishes heartbeats to faculties"),
+    "batches": _zmq("publishes new log events to the other servers"),
+    "beacons": _zmq("publishes the primary's beacons to the other servers"),
+    "repair": _zmq("receives acknowledgements and repair requests from the other servers"),
     "http": _HTTP,
     "data": Key(_path, _PATH, "directory of the log"),
 }
 WITNESS: Mapping[str, Key] = {
-    "endpoint": _zmq("questions of the servers"),
+    "endpoint": _zmq("receives requests from the servers"),
     "http": _HTTP,
-    "data": Key(_path, _PATH, "directory of the register, which says who may lead"),
+    "data": Key(_path, _PATH, "directory of the register, which records the primary and the in-sync servers"),
 }
 FACULTY: Mapping[str, Key] = {
     "id": Key(_integer, f"1 to {ID_MAX}", "the faculty's number, as in `aulario faculty ID`; required"),
@@ -310,39 +313,39 @@ FACULTY: Mapping[str, Key] = {
     "pattern": Key(
         _one_of(*PATTERNS),
         _either(PATTERNS),
-        "how it speaks to the servers: `async` sends many requests over one connection; `lbb` is a broker that "
-        "makes one request-reply connection for each transaction",
+        "how it connects to the servers: `async` sends many requests over one connection; `lbb` is a broker that "
+        "opens one request-reply connection for each transaction",
     ),
-    "endpoint": _zmq("requests of the faculty's programs"),
+    "endpoint": _zmq("receives requests from the faculty's programs"),
     "http": _HTTP,
-    "data": Key(_path, _PATH, "directory of the programs' numbers"),
+    "data": Key(_path, _PATH, "directory that stores the program ids"),
     "programs": Key(
         _programs,
         f"table of number (1 to {ID_MAX}) or code = name",
-        "programs that keep these numbers; others get new ones. `CIT1000 = \"Física\"` is the program *CIT1000 Física*",
+        "programs with fixed ids; others are assigned one. `CIT1000 = \"Física\"` is the program *CIT1000 Física*",
     ),
 }
 WEB: Mapping[str, Key] = {
-    "socket": Key(_socket, "path of a Unix socket", "where the university's proxy asks for pages"),
-    "hosts": Key(_hosts, "list of names", "the names by which browsers call that proxy"),
+    "socket": Key(_socket, "path of a Unix socket", "the socket that the university's proxy connects to"),
+    "hosts": Key(_hosts, "list of names", "the host names under which browsers reach the proxy"),
     "people": Key(
         _people, "table of name = list of principals",
-        "as whom those may speak whom the proxy has signed in; everybody else only reads",
+        "the principals that each signed-in user may act as; all other users have read-only access",
     ),
 }
 ENGINE: Mapping[str, Key] = {
-    "urls": Key(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the servers of NATS; required"),
-    "stream": Key(_stream, _NAME.rpartition(",")[0], "the stream that holds the log; its subjects begin with it"),
+    "urls": Key(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"),
+    "stream": Key(_stream, _NAME.rpartition(",")[0], "the stream that stores the log; also its subject prefix"),
     "replicas": Key(_replicas, _either(map(str, ENGINE_REPLICAS)), "how many NATS servers hold the stream"),
-    "credentials": Key(_path, _PATH, "file of credentials (`.creds`) of the NATS account"),
-    "ca": Key(_path, _PATH, "file with the authority of NATS's certificates, if this system does not know it"),
+    "credentials": Key(_path, _PATH, "credentials file (`.creds`) of the NATS account"),
+    "ca": Key(_path, _PATH, "CA certificate file for the NATS servers, if the system does not trust their CA"),
 }
 PART: Mapping[str, Key] = {
     "name": Key(_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
-    "endpoint": _zmq("requests; required"),
+    "endpoint": _zmq("receives requests; required"),
     "http": Key(_HTTP.check, _HTTP.values, f"{_HTTP.means}; required"),
     "data": Key(_path, _PATH, "directory of its data, if it keeps any"),
-    "standby": Key(_flag, "`true`, `false`", "it is started only to take another's place"),
+    "standby": Key(_flag, "`true`, `false`", "whether it is started only to replace another process"),
 }
 TOP: Mapping[str, Key | None] = {
     **TOP_SCALARS,
@@ -354,7 +357,7 @@ def nearest(key: str, known: Iterable[str]) -> str:
     from difflib import get_close_matches
 
     near = get_close_matches(key, list(known), n=1, cutoff=0.5)
-    return f"; did you mean {near[0]}?" if near else f"; known are {', '.join(known)}"
+    return f"; did you mean {near[0]}?" if near else f"; valid names are {', '.join(known)}"
 
 
 def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known: Iterable[str]) -> None:
@@ -365,7 +368,7 @@ def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known: Iterable[s
 
 
 def checked_table(table: object, prefix: str, keys: Mapping[str, Key]) -> dict[str, Any]:
-    """The table's values after their checks; raises ConfigError for the first that fails."""
+    """Validate a table and return its values. Raises ConfigError for the first invalid one."""
     if not isinstance(table, dict):
         raise ConfigError(prefix.rstrip("."), "must be a table")
     refuse_unknown_keys(table, prefix, keys)
@@ -379,6 +382,6 @@ def checked_table(table: object, prefix: str, keys: Mapping[str, Key]) -> dict[s
 
 
 def shown(value: object) -> str:
-    """A wrong value as an error repeats it: on one line, not at any length."""
+    """Format an invalid value for an error message: on one line, and truncated if it is long."""
     text = repr(value)
     return text if len(text) <= SHOWN_CHARS_MAX else f"{text[: SHOWN_CHARS_MAX - 1]}…"

@@ -1,4 +1,4 @@
-"""Text files in UTF-8, with or without a byte order mark, or in UTF-16 with one: people's editors save all of these."""
+"""Decode the text files that editors save: UTF-8 with or without a byte order mark (BOM), or UTF-16 with one."""
 
 from __future__ import annotations
 
@@ -8,17 +8,21 @@ from io import StringIO
 
 
 def decoded(data: bytes) -> str:
-    """The text of a file, without the mark. Raises UnicodeDecodeError."""
+    """Decode a file's contents and strip the BOM. Raises UnicodeDecodeError."""
     if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
         return data.decode("utf-16")
-    return data.decode().removeprefix("\ufeff")  # utf-8-sig is a module, and there may be no descriptor left to load it
+    # The utf-8-sig codec is imported on first use, which fails if the process is out of file descriptors.
+    return data.decode().removeprefix("\ufeff")
 
 
 def lines_in(data: bytes) -> Iterator[str]:
-    """The lines of a file. It may be joined from several, each with a mark. Raises UnicodeDecodeError at once."""
+    """Return an iterator over a file's lines. Raises UnicodeDecodeError immediately, not during iteration.
+
+    A BOM is stripped from every line, because the file may have been concatenated from several.
+    """
     return (line.removeprefix("\ufeff") for line in StringIO(decoded(data), newline=None))
 
 
 def line_of(error: UnicodeDecodeError) -> int:
-    """The number of the line that is not UTF-8."""
+    """Return the number of the line on which decoding failed."""
     return error.object[: error.start].count(b"\n") + 1

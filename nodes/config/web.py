@@ -1,4 +1,4 @@
-"""The configuration of pages behind a university's own sign-in."""
+"""The `[web]` table of `aulario.toml`, for serving the web UI behind a university's sign-in proxy."""
 
 from __future__ import annotations
 
@@ -9,8 +9,12 @@ from pathlib import Path
 
 @dataclass(frozen=True, slots=True)
 class WebConfig:
-    """`socket` is the Unix socket for the university's proxy; None: there is no proxy. `hosts` are the proxy's names in
-    browsers. `people` maps each person whom it has signed in to the principals that they may act as."""
+    """Settings for the university's authenticating reverse proxy.
+
+    socket   the Unix socket that the proxy connects to; None if there is no proxy
+    hosts    the host names under which browsers reach the proxy
+    people   the principals that each signed-in user may act as
+    """
 
     socket: Path | None = None
     hosts: tuple[str, ...] = ()

@@ -62,7 +62,7 @@ def test_command_line_beats_environment_beats_file_beats_default(tmp_path: Path)
 def test_a_variable_that_is_not_known_is_not_laid_to_the_file(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as refused:
         read(tmp_path, "", {"AULARIO_TERN": "x"})
-    assert str(refused.value) == "environment variable AULARIO_TERN: not known; did you mean AULARIO_TERM?"
+    assert str(refused.value) == "environment variable AULARIO_TERN: unknown setting; did you mean AULARIO_TERM?"
 
 
 def test_a_profile_replaces_what_lies_below_it_and_is_refined_by_what_stands_beside_it(tmp_path: Path) -> None:
@@ -111,23 +111,23 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ("\n[timing]\nbeacn_ms = 4", "aulario.toml:3: timing.beacn_ms: unknown key; did you mean beacon_ms?"),
         ("term = 3", "aulario.toml:1: term: must be a string of 1 to 200 printable characters, not 3"),
         ('term = "a "', "aulario.toml:1: term: must be 1 to 200 printable characters without a space at"),
-        ('terms = ["2025-1"]', "aulario.toml:1: term: '2025-2' is none of terms"),
+        ('terms = ["2025-1"]', "aulario.toml:1: term: '2025-2' is not listed in terms"),
         ("terms = []", 'aulario.toml:1: terms: must be a list of 1 to 1000 terms such as ["2025-1", "2025-2"], not []'),
-        ('terms = ["2025-2", " "]', "aulario.toml:1: terms: each of them must be 1 to 200 printable"),
+        ('terms = ["2025-2", " "]', "aulario.toml:1: terms: each term must be 1 to 200 printable"),
         (
             'terms = ["\u2615\ufe0f"]',
-            "aulario.toml:1: terms: each of them must be 1 to 200 printable characters without a space at either end "
+            "aulario.toml:1: terms: each term must be 1 to 200 printable characters without a space at either end "
             "(U+FE0F VARIATION SELECTOR-16 is not printable), not ['\u2615\ufe0f']",
         ),
         ('time_zone = "Bogota"', "aulario.toml:1: time_zone: must be the IANA name of a time zone, such as Am"),
-        ("terms = [3]", "aulario.toml:1: terms: each of them must be a string of 1 to 200 printable"),
+        ("terms = [3]", "aulario.toml:1: terms: each term must be a string of 1 to 200 printable"),
         ("workers = true", "aulario.toml:1: workers: must be a whole number, not True"),
         ("workers = 0", "aulario.toml:1: workers: must be between 1 and 64, not 0"),
         ('security = "tls"', "aulario.toml:1: security: must be curve or none or none-exposed, not 'tls'"),
         (
             'security = "none"\n[witness]\nendpoint = "tcp://10.0.0.4:5560"',
-            "aulario.toml:1: security: 'none' lets anybody speak who reaches witness.endpoint at 10.0.0.4:5560: "
-            "'curve' asks for keys, 'none-exposed' does without them even so",
+            "aulario.toml:1: security: 'none' would expose witness.endpoint at 10.0.0.4:5560 without authentication; "
+            "use 'curve' to require keys, or 'none-exposed' to accept the risk",
         ),
         ('keys = "server-a"', "aulario.toml:1: keys: "),
         ("[timing]\ngrace_ms = 0.5", "aulario.toml:2: timing.grace_ms: must be a whole number of milliseconds, not"),
@@ -135,11 +135,11 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ("servers = 3", "aulario.toml:1: servers: must be a list of tables: [[servers]]"),
         ('[[servers]]\nname = "a"\n\n[[servers]]\nhttp = "http://h:1"', "aulario.toml:4: servers[1].name: is missing"),
         ('[[servers]]\nname = "a"\n[[servers]]\nname = "a"', "aulario.toml:4: servers[1].name: a is already"),
-        ('[[servers]]\nname = "a"', "aulario.toml:1: servers: a cluster has 2 to 7, not 1"),
-        ('preferred = "z"', "aulario.toml:1: preferred: 'z' is no server of this cluster (a, b)"),
+        ('[[servers]]\nname = "a"', "aulario.toml:1: servers: must list 2 to 7 servers, not 1"),
+        ('preferred = "z"', "aulario.toml:1: preferred: 'z' is not a server of this cluster (a, b)"),
         (
             '[witness]\nendpoint = "tcp://127.0.0.1:5555"',
-            "aulario.toml:2: witness.endpoint: 127.0.0.1:5555 is already servers[0].requests",
+            "aulario.toml:2: witness.endpoint: 127.0.0.1:5555 is already used by servers[0].requests",
         ),
         (
             '[witness]\nendpoint = "localhost"',
@@ -150,17 +150,17 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ('[engine]\nurls = ["http://h:1"]', 'aulario.toml:2: engine.urls: must be a list of URLs such as ["nats://'),
         ('[engine]\nurls = ["nats://h"]\nreplicas = 2', "aulario.toml:3: engine.replicas: must be 1 or 3 or 5, not 2"),
         ("[[faculties]]\nid = 0", "aulario.toml:2: faculties[0].id: must be between 1 and 2147483647, not 0"),
-        ("[[faculties]]\nid = 5000", "aulario.toml:1: faculties[0].endpoint: and http must be given"),
+        ("[[faculties]]\nid = 5000", "aulario.toml:1: faculties[0].endpoint: is required, as is http"),
         ('[[faculties]]\nid = 1\n[faculties.programs]\none = "x"', "aulario.toml:3: faculties[0].programs: 'one' is"),
         (
             f'[[faculties]]\nid = 1\nprograms = {{{"9" * 5_000} = "x"}}',
-            f"aulario.toml:3: faculties[0].programs: '{'9' * 78}… is no program id: ids are whole numbers from 1 to",
+            f"aulario.toml:3: faculties[0].programs: '{'9' * 78}… is not a program id: ids are whole numbers from 1 to",
         ),
         ('"a\\nb" = 1', "aulario.toml: 'a\\nb': unknown key"),
         ("base_port = 70000", "aulario.toml:1: base_port: must be between 1 and 65336, not 70000"),
         (
             "base_port = 20000\n[[faculties]]\nid = 88",
-            "aulario.toml:2: faculties[0].endpoint: and http must be given: faculty 88 does not fit the 200 ports",
+            "aulario.toml:2: faculties[0].endpoint: is required, as is http: faculty 88 does not fit the 200 ports",
         ),
         (
             '[witness]\nendpoint = "tcp://h:70000"',
@@ -210,7 +210,7 @@ def test_an_error_of_a_variable_or_an_option_names_it(tmp_path: Path) -> None:
     assert refusal(tmp_path, "", overrides={"timing.profile": "fast"}).startswith(
         "command line: timing.profile: must be default or slow, not 'fast'"
     )
-    assert "AULARIO_TIMING_BECON_MS: not known; did you mean AULARIO_TIMING_BEACON_MS?" in refusal(
+    assert "AULARIO_TIMING_BECON_MS: unknown setting; did you mean AULARIO_TIMING_BEACON_MS?" in refusal(
         tmp_path, "", {"AULARIO_TIMING_BECON_MS": "4"}
     )
 
@@ -309,7 +309,7 @@ def test_without_keys_no_other_host_may_reach_a_cluster_unless_that_is_asked_for
         for security in SECURITY:
             text = f'security = "{security}"\n{place}'
             if reached and security == "none":
-                assert refusal(tmp_path, text).startswith("aulario.toml:1: security: 'none' lets anybody speak")
+                assert refusal(tmp_path, text).startswith("aulario.toml:1: security: 'none' would expose")
             else:
                 assert read(tmp_path, text).security == security
     assert read(tmp_path, f'security = "none"\n[witness]\nhttp = "http://{host}:1"').security == "none"
