@@ -1,1 +1,1 @@
-"""The parts of every process: its loop, its log, and its figures over HTTP."""
+"""Infrastructure shared by all processes: the event loop, logging, and metrics over HTTP."""

@@ -1,9 +1,9 @@
-"""Errors that keep a process from running although its data is sound."""
+"""Errors that prevent a process from running even though its data is intact."""
 
 from es.errors import EsError
 
 
 class BindFailed(EsError):
-    """A process cannot listen on an endpoint, for instance because it is in use. The message is one sentence."""
+    """A process cannot listen on an endpoint, for example because the port is in use."""
 
     code = "BIND_FAILED"

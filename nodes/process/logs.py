@@ -1,7 +1,7 @@
-"""The log of a process: structured lines on stderr, or in a file with `--log-file`. Results of commands never go there.
+"""Structured logging to stderr, or to a file with `--log-file`. Command output never goes to the log.
 
-Each line is a JSON object with the fields ts, level, event, and others such as node, role, epoch, seq and tx. On a
-terminal, lines are formatted for people.
+Each line is a JSON object with the fields ts, level and event, plus others such as node, role, epoch, seq and tx. On a
+terminal, lines are formatted for human readers.
 """
 
 from __future__ import annotations
@@ -16,17 +16,19 @@ from pathlib import Path
 from typing import Any, TextIO
 
 READING = "reading the log"
-"""The event that a server logs now and then, with its progress, while it reads its log or is filled. `aulario up` waits
-meanwhile."""
+"""The progress event that a server logs periodically while it replays its log or copies it from a peer.
+
+`aulario up` keeps waiting while these events appear.
+"""
 
 LEVELS: Mapping[str, int] = {"debug": 10, "info": 20, "warning": 30, "error": 40}
 
 
 class _LogFile(FileIO):
-    """A line that cannot be written is lost: a full disk must not stop a process that serves."""
+    """A log file that drops lines it cannot write, so that a full disk does not stop the process."""
 
     def write(self, data: Any, /) -> int:
-        """How many bytes were written or are lost."""
+        """Write `data` and return the number of bytes written or dropped."""
         try:
             return super().write(data) or 0
         except OSError:
@@ -34,17 +36,19 @@ class _LogFile(FileIO):
 
 
 def configure(*, level: str = "info", log_file: Path | None = None, **bound: object) -> TextIO:
-    """Set up logging, once, at the start of a process. Gives the stream of the log. `bound` fields are in every line
-    (node="a"). Raises OSError if the file cannot be opened for appending.
+    """Set up logging and return the log stream. Call this once, at process start.
+
+    The `bound` fields, such as node="a", are added to every line. Raises OSError if the file cannot be opened for
+    appending.
     """
     stream: TextIO = sys.stderr
     if log_file is not None:
         stream = TextIOWrapper(BufferedWriter(_LogFile(log_file, "a")), "utf-8", line_buffering=True)
-    for_people = log_file is None and stream.isatty()
-    structlog = _structlog(for_people)
+    is_terminal = log_file is None and stream.isatty()
+    structlog = _structlog(is_terminal)
     renderer: Any = (
         structlog.dev.ConsoleRenderer(colors="NO_COLOR" not in os.environ, timestamp_key="ts")
-        if for_people
+        if is_terminal
         else structlog.processors.JSONRenderer(ensure_ascii=False, default=str)
     )
     processors: list[Any] = [
@@ -53,7 +57,7 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         structlog.processors.add_log_level,
         structlog.processors.TimeStamper(fmt="iso", utc=True, key="ts"),
     ]
-    if not for_people:
+    if not is_terminal:
         processors.append(structlog.processors.format_exc_info)
     structlog.configure(
         processors=[*processors, renderer],
@@ -66,10 +70,12 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
     return stream
 
 
-def _structlog(for_people: bool) -> Any:
-    """structlog, without rich. It imports rich for tracebacks on a terminal, which takes 5 MB, and more time than the
-    rest of structlog."""
-    if for_people or "rich" in sys.modules:
+def _structlog(is_terminal: bool) -> Any:
+    """Import structlog, preventing it from importing rich unless the output is for a terminal.
+
+    structlog needs rich only for terminal tracebacks, and rich takes 5 MB and more import time than structlog itself.
+    """
+    if is_terminal or "rich" in sys.modules:
         return import_module("structlog")
     absent: dict[str, Any] = {"rich": None}
     sys.modules.update(absent)
@@ -83,8 +89,7 @@ _deferred: Mapping[str, Any] | None = None
 
 
 def configure_at_first_line(**bound: object) -> None:
-    """The same for a process that hardly ever logs anything: it needs the 18 MB for logging only with its first
-    line."""
+    """Defer `configure` until the first log line, which saves 18 MB in processes that rarely log."""
     global _deferred
     _deferred = bound
 
@@ -93,12 +98,12 @@ _log_node: ContextVar[str | None] = ContextVar("log_node", default=None)
 
 
 def set_log_node(node: str) -> None:
-    """Let the following lines of this thread carry that name, in a process of several faculties."""
+    """Set the `node` field of this thread's subsequent log lines, in a process that hosts several faculties."""
     _log_node.set(node)
 
 
 def add_log_node(_logger: Any, _method: str, line: Any) -> Any:
-    """A structlog processor that adds the name from `set_log_node`."""
+    """Add the name from `set_log_node` to a log line. This is a structlog processor."""
     node = _log_node.get()
     if node is not None:
         line["node"] = node
@@ -106,7 +111,7 @@ def add_log_node(_logger: Any, _method: str, line: Any) -> Any:
 
 
 def logger() -> Any:
-    """A logger with the methods debug, info, warning and error: `logger().info("ready", epoch=3)`."""
+    """Return a logger with the methods debug, info, warning and error: `logger().info("ready", epoch=3)`."""
     global _deferred
     if _deferred is not None:
         bound, _deferred = _deferred, None

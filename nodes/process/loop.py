@@ -1,7 +1,8 @@
-"""The poll loop of every process: wait, read, act, send.
+"""The event loop that every process runs: wait, read, act, send.
 
-A process does its work in one thread. In each turn, the loop reads from sources (ZeroMQ sockets and file descriptors)
-up to a bound, so that none starves another. At the end of the turn, its participant sends what the turn gathered.
+A process does its work in one thread. In each iteration, called a turn, the loop reads a limited amount from each ready
+source (ZeroMQ socket or file descriptor), so that no source starves another. At the end of the turn, the loop's
+participant sends the output that has accumulated.
 """
 
 from __future__ import annotations
@@ -31,43 +32,43 @@ from nodes.process.notify import Watchdog, notify
 Socket = zmq.Socket[bytes]
 
 DRAIN_MESSAGES_MAX: Final = 512
-"""Messages taken from one socket in one turn."""
+"""Maximum number of messages read from one socket in one loop iteration."""
 
 POLL_MS_MAX: Final = 1_000
-"""Longest wait of one turn, deadline or not."""
+"""Maximum time that one loop iteration waits, regardless of deadlines."""
 
 SWITCH_S: Final = 0.0005
-"""How long another thread waits for the interpreter while the loop computes. The log writer's result is needed soon."""
+"""The interpreter's thread switch interval. It is short so that a busy loop does not delay the log writer."""
 
 YOUNG_OBJECTS_MAX: Final = 5_000
-"""The garbage collector runs when there are so many new objects, and then takes about a millisecond."""
+"""Number of new objects that triggers a garbage collection, which then takes about a millisecond."""
 
 _SENDING: Final = (zmq.ROUTER, zmq.DEALER, zmq.REQ, zmq.XPUB)
-"""Sockets that are also sent to: see `Loop._wait`."""
+"""Socket types that also send, and must therefore be polled in every iteration (see `Loop._wait`)."""
 
-_AT_ONCE: Final = int(zmq.NOBLOCK)
+_NOBLOCK: Final = int(zmq.NOBLOCK)
 _NEVER: Final = 1 << 30
 
 
 def read_clock() -> Instant:
-    """Both clocks, now. The pure cores get all their times from here."""
+    """Return the current boot time and wall-clock time. The pure cores get all their times from here."""
     return Instant(time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000, time.time_ns() // 1_000)
 
 
 class Participant(Protocol):
-    """What acts at the end of each turn."""
+    """The object that an event loop calls at the end of each iteration."""
 
     def deadline(self) -> float | None:
-        """Boot time in µs at which `on_turn` is to be called at the latest. None: there is no such time."""
+        """Return the latest boot time in µs by which `on_turn` must be called, or None if there is none."""
         ...
 
     def on_turn(self, now: Instant) -> None:
-        """A turn ends: everything that was ready has been read. Act on time, and send."""
+        """Handle timers and send pending output. Called after all ready sources have been read."""
         ...
 
 
 class Sources(Protocol):
-    """A loop, as far as the owner of a source needs it."""
+    """The part of the event loop's interface that is needed to register sockets and file descriptors."""
 
     clock: Callable[[], Instant]
 
@@ -80,7 +81,10 @@ class Sources(Protocol):
 
 
 class Loop:
-    """Polls until `stop`. Register sources before or while it runs; not from other threads."""
+    """An event loop for ZeroMQ sockets and file descriptors.
+
+    Sources can be registered before or while it runs, but not from other threads.
+    """
 
     def __init__(self, clock: Callable[[], Instant] = read_clock) -> None:
         self.clock = clock
@@ -91,12 +95,12 @@ class Loop:
         """The events that each socket is polled for."""
         self._sent_to: dict[Socket, int] = {}
         self._again: dict[Socket, int] = {}
-        """Parts of `_events`, which are polled in the next turn: see `_wait`."""
+        """`_sent_to` and `_again` are the subsets of `_events` to poll in the next iteration (see `_wait`)."""
         self._stopping = False
         self.ended_well = False
-        """Whether `run` ended without an error."""
+        """Whether `run` returned without an error."""
         self._previous_handlers: dict[signal.Signals, Any] = {}
-        self._acts: dict[int, Callable[[Instant], None]] = {}
+        self._signal_callbacks: dict[int, Callable[[Instant], None]] = {}
         self._signalled: deque[int] = deque()
         self._wake_read, self._wake_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         self.register(self._wake_read, self._drain_wakeups)
@@ -104,8 +108,11 @@ class Loop:
     def register(
         self, source: Socket | int, on_ready: Callable[[Instant], None], *, until_writable: bool = False
     ) -> None:
-        """Call `on_ready(now)` in every turn in which `source` can be read, or with `until_writable`
-        also when it can be written. Registering again replaces."""
+        """Call `on_ready(now)` in every iteration in which `source` is readable.
+
+        With `until_writable`, also call it when the socket is writable. Registering a source again replaces its
+        callback.
+        """
         if source not in self._on_ready:
             fd = _descriptor_of(source)
             self._sources[fd] = source
@@ -117,7 +124,7 @@ class Loop:
             (self._sent_to if source.type in _SENDING else self._again)[source] = events
 
     def unregister(self, source: Socket | int) -> None:
-        """Forget a source; do so before closing it."""
+        """Stop polling a source. Call this before closing it."""
         fd = _descriptor_of(source)
         self._epoll.unregister(fd)
         del self._sources[fd], self._on_ready[source]
@@ -126,8 +133,11 @@ class Loop:
                 sockets.pop(source, None)
 
     def run(self, participant: Participant) -> None:
-        """Turn until `stop`. An error in a callback ends the process. It is logged first, unless it is one of Aulario's
-        own, which say what is wrong in one sentence."""
+        """Run until `stop` is called.
+
+        An exception in a callback propagates and ends the process. It is logged first, unless it is an EsError or a
+        disk failure, which have self-explanatory messages.
+        """
         watchdog = Watchdog()
         try:
             while not self._stopping:
@@ -137,31 +147,34 @@ class Loop:
         except Exception as error:
             is_expected = isinstance(error, EsError) or (isinstance(error, OSError) and error.errno in DISK_REFUSES)
             if not is_expected:
-                logger().error("an unexpected error ends the process", error=repr(error), exc_info=True)
+                logger().error("exiting after an unexpected error", error=repr(error), exc_info=True)
             raise
 
     def turn(self, participant: Participant) -> None:
-        """Wait for a source or the participant's deadline, deliver, and end the turn."""
+        """Run one iteration: wait for a source or the deadline, run the callbacks, then call `on_turn`."""
         due_us, timeout_ms = participant.deadline(), POLL_MS_MAX
         if due_us is not None and due_us < (now_us := self.clock().boot_us) + POLL_MS_MAX * 1_000:
             timeout_ms = max(-int(-(due_us - now_us) // 1_000), 0)
         for source in self._wait(timeout_ms):
             # A callback may have unregistered a source that was ready in the same turn.
             if on_ready := self._on_ready.get(source):
-                on_ready(self.clock())  # anew: the process may have been frozen since the one before (R7)
+                on_ready(self.clock())  # reread the clock: the process may have been paused meanwhile (R7)
         while self._signalled:
-            self._acts[self._signalled.popleft()](self.clock())
+            self._signal_callbacks[self._signalled.popleft()](self.clock())
         participant.on_turn(self.clock())
 
     def _wait(self, timeout_ms: int) -> list[Socket | int]:
-        """The sources that are ready. Polling a ZeroMQ socket is the most expensive part of a turn, and most sockets
-        have nothing. So the kernel says which ones may have something.
+        """Wait for sources to become ready and return them.
 
-        The descriptor of a socket becomes readable once for new messages. It does not do so for messages that libzmq
-        noticed during another call. Sending is such a call, so sockets that are sent to are polled in every turn.
-        Reading is one, too, so the others are polled once more after they had something."""
-        asked = [*self._sent_to.items(), *self._again.items()]
-        ready: dict[Any, int] = dict(zmq_poll(asked, 0)) if asked else {}
+        Polling a ZeroMQ socket is the most expensive part of an iteration, and most sockets are idle. So epoll first
+        selects the sockets that may have messages.
+
+        A socket's descriptor is edge-triggered, and does not signal messages that libzmq noticed during another call on
+        the socket. Sending is such a call, so sockets that send are polled in every iteration. Receiving is one too, so
+        the other sockets are polled once more after they were ready.
+        """
+        polled = [*self._sent_to.items(), *self._again.items()]
+        ready: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
         descriptors, changed = [], []
         for fd, _ in self._epoll.poll(0 if ready else timeout_ms / 1_000):
             source = self._sources[fd]
@@ -178,28 +191,28 @@ class Loop:
         return [*ready, *descriptors]
 
     def stop(self) -> None:
-        """End `run` after the present turn. Call this from any thread or a signal handler, but not after `close`."""
+        """Make `run` return after this iteration. Safe from any thread or signal handler, but not after `close`."""
         self._stopping = True
         try:
             os.write(self._wake_write, b"\0")
         except BlockingIOError:
-            return  # the pipe is full of wake-ups already
+            return  # the pipe is full, so a wake-up is already pending
 
     @property
     def is_stopping(self) -> bool:
-        """Whether `run` ends after the present turn."""
+        """Whether `run` will return after the current iteration."""
         return self._stopping
 
     def stop_on_signals(self) -> None:
-        """SIGTERM and SIGINT stop the loop, cleanly. Main thread only."""
+        """Stop the loop cleanly on SIGTERM and SIGINT. Call this from the main thread."""
         signal.set_wakeup_fd(self._wake_write, warn_on_full_buffer=False)
         for number in (signal.SIGTERM, signal.SIGINT):
             self._previous_handlers[number] = signal.signal(number, self._on_signal)
 
     def on_signal(self, number: signal.Signals, act: Callable[[Instant], None]) -> None:
-        """Have a signal call `act` in the loop instead of stopping it. After `stop_on_signals`."""
-        self._acts[number] = act
-        previous = signal.signal(number, self._keep_signal)
+        """Handle a signal by calling `act` from the loop instead of stopping. Call this after `stop_on_signals`."""
+        self._signal_callbacks[number] = act
+        previous = signal.signal(number, self._queue_signal)
         self._previous_handlers.setdefault(number, previous)
 
     @property
@@ -208,7 +221,7 @@ class Loop:
         return bool(self._previous_handlers)
 
     def close(self) -> None:
-        """Close the loop's own descriptors, and restore the signal handlers. Call this once, after `run`."""
+        """Close the loop's own descriptors and restore the signal handlers. Call this once, after `run`."""
         if self.stops_on_signals:
             signal.set_wakeup_fd(-1)
         for number, handler in self._previous_handlers.items():
@@ -220,7 +233,7 @@ class Loop:
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
         self._stopping = True
 
-    def _keep_signal(self, number: int, frame: FrameType | None) -> None:
+    def _queue_signal(self, number: int, frame: FrameType | None) -> None:
         self._signalled.append(number)
 
     def _drain_wakeups(self, now: Instant) -> None:
@@ -232,14 +245,14 @@ def _descriptor_of(source: Socket | int) -> int:
 
 
 def drain(socket: Socket, messages_max: int = DRAIN_MESSAGES_MAX) -> list[list[bytes]]:
-    """The frames of all messages that are there already, at most `messages_max` of them."""
+    """Return the frames of up to `messages_max` pending messages, without blocking."""
     messages: list[list[bytes]] = []
     try:
         while len(messages) < messages_max:
-            frame = socket.recv(_AT_ONCE, copy=False)
+            frame = socket.recv(_NOBLOCK, copy=False)
             parts = [frame.bytes]
             while frame.more:
-                frame = socket.recv(_AT_ONCE, copy=False)
+                frame = socket.recv(_NOBLOCK, copy=False)
                 parts.append(frame.bytes)
             messages.append(parts)
     except zmq.Again:
@@ -250,9 +263,11 @@ def drain(socket: Socket, messages_max: int = DRAIN_MESSAGES_MAX) -> list[list[b
 def run_process(
     loop: Loop, participant: Participant, *closers: Callable[[], None], is_ready: bool = True
 ) -> None:
-    """Run the loop of a whole process until a signal. Then call the `closers` in this order, also after an error. If it
-    is not ready yet, it tells systemd itself when it is."""
-    assert loop.stops_on_signals, "a process ends on signals from its start on"
+    """Run a process's main loop until it is stopped, then call the `closers` in order, even after an error.
+
+    If `is_ready` is False, the caller is responsible for notifying systemd when the process is ready.
+    """
+    assert loop.stops_on_signals, "call stop_on_signals() before run_process()"
     freeze_gc()
     sys.setswitchinterval(SWITCH_S)
     use_batch_scheduling()
@@ -266,27 +281,30 @@ def run_process(
 
 
 def use_batch_scheduling() -> None:
-    """Let this process not interrupt others on a busy machine (SCHED_BATCH). When its turn comes it finds more
-    messages, and carries them out together. On an idle machine nothing changes."""
+    """Switch this process to SCHED_BATCH, so that it does not preempt others on a busy machine.
+
+    It then finds more messages each time it runs, and processes them together. This has no effect on an idle machine.
+    """
     with suppress(OSError):
         for thread in os.listdir("/proc/self/task"):
             os.sched_setscheduler(int(thread), os.SCHED_BATCH, os.sched_param(0))
 
 
 def freeze_gc() -> None:
-    """Let the garbage collector look at each object only once. Call this when a process is set up.
+    """Make the garbage collector scan each object only once. Call this after the process has started up.
 
-    A search through all that a server remembers would hold up the loop. Objects that survive their first search are
-    left to reference counting: the cores make no reference cycles."""
+    A full collection of a server's state would stall the loop. Objects that survive their first scan are frozen and
+    left to reference counting, which suffices because the cores create no reference cycles.
+    """
     gc.collect()
     gc.freeze()
-    with suppress(AttributeError):  # only glibc has it: else what a start took for a moment stays the process's
+    with suppress(AttributeError):  # return memory freed after startup to the OS (glibc only)
         ctypes.CDLL(None).malloc_trim(0)
     gc.set_threshold(YOUNG_OBJECTS_MAX, _NEVER, _NEVER)
-    if _keep_survivors not in gc.callbacks:
-        gc.callbacks.append(_keep_survivors)
+    if _freeze_survivors not in gc.callbacks:
+        gc.callbacks.append(_freeze_survivors)
 
 
-def _keep_survivors(phase: str, _: dict[str, int]) -> None:
+def _freeze_survivors(phase: str, _: dict[str, int]) -> None:
     if phase == "stop":
         gc.freeze()

@@ -1,4 +1,4 @@
-"""A file in memory, for what a process says to another one: a pipe could be full, and so could a disk."""
+"""In-memory files for passing data between processes. Unlike a pipe or a disk, they do not fill up."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import IO
 
 
 def memory_file() -> IO[bytes]:
-    """An open file without a name."""
+    """Open an anonymous in-memory file for reading and writing."""
     if hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("aulario"), "w+b")
-    return tempfile.TemporaryFile(dir="/dev/shm")  # the Python of conda-forge is built for older systems
+    return tempfile.TemporaryFile(dir="/dev/shm")  # conda-forge's Python is built without memfd_create

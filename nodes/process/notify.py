@@ -1,4 +1,4 @@
-"""Tell systemd how this process is, if it is a service of `Type=notify` (sd_notify). Otherwise nothing happens."""
+"""Report process status to systemd (sd_notify). This does nothing outside a `Type=notify` service."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ from es.replication.instant import Instant
 
 SOCKET = os.environ.pop("NOTIFY_SOCKET", "")
 WATCHDOG_US = int(os.environ.pop("WATCHDOG_USEC", "0"))
-"""Taken out of the environment, because systemd only listens to the service's main process, not to its children."""
+"""Removed from the environment so that children do not inherit them; systemd listens only to the main process."""
 
 
 def notify(**fields: object) -> None:
-    """Such as `READY=1` or `STATUS="waits for the witness"`."""
+    """Send status fields to systemd, such as `READY=1` or `STATUS="waiting for the witness"`."""
     if SOCKET:
-        told = "\n".join(f"{name}={value}" for name, value in fields.items())
-        with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as to:
-            to.sendto(told.encode(), SOCKET.replace("@", "\0", 1))
+        message = "\n".join(f"{name}={value}" for name, value in fields.items())
+        with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            sender.sendto(message.encode(), SOCKET.replace("@", "\0", 1))
 
 
 class Watchdog:
-    """Says that the process turns, twice as often as systemd wants to hear it."""
+    """Send keep-alive pings to systemd's watchdog at half of its timeout."""
 
     def __init__(self) -> None:
         self._every_us = WATCHDOG_US // 2
         self._next_us = 0
 
     def on_turn(self, now: Instant) -> None:
-        """Call this at least once a second."""
+        """Send a ping if one is due. Call this at least once per second."""
         if self._every_us and now.boot_us >= self._next_us:
             self._next_us = now.boot_us + self._every_us
             notify(WATCHDOG=1)

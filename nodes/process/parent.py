@@ -1,4 +1,4 @@
-"""A process that ends with the one that started it."""
+"""Terminate a child process when its parent exits."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ _PR_SET_PDEATHSIG: Final = 1
 
 
 def die_with_parent(parent_pid: int) -> None:
-    """Have the kernel end this process when its parent ends, however it ends. Raises OSError.
+    """Ask the kernel to send SIGTERM to this process when its parent exits for any reason.
 
-    Linux only. Exits at once if `parent_pid` is no longer the parent: it ended before we could ask.
+    Linux only. Exits immediately if `parent_pid` has already exited. Raises OSError.
     """
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.prctl(_PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0) != 0:
         number = ctypes.get_errno()
         raise OSError(number, os.strerror(number))
     if os.getppid() != parent_pid:
-        raise SystemExit("the process that started this one is gone")
+        raise SystemExit("exiting because the parent process has exited")

@@ -1,6 +1,7 @@
-"""Several participants in one loop. Each acts when one of its sources had something, or when its deadline has come.
+"""Run several participants in one event loop.
 
-They share the fixed cost of a turn, and each turn carries more.
+Each participant runs only when one of its sources was ready or its deadline has passed. Sharing a loop spreads the
+fixed cost of an iteration over more work.
 """
 
 from __future__ import annotations
@@ -14,19 +15,19 @@ from nodes.process.loop import Loop, Participant, Socket
 
 
 class LoopPart:
-    """The loop as one participant sees it (nodes.process.loop.Sources). Its log lines carry the participant's name."""
+    """One participant's view of a shared loop (nodes.process.loop.Sources). It tags log lines with `name`."""
 
     def __init__(self, loop: Loop, name: str) -> None:
         self.clock = loop.clock
         self.name = name
         self.was_called = True
-        """Whether one of its sources had something since its last turn."""
+        """Whether one of the participant's sources was ready since its last `on_turn`."""
         self._loop = loop
 
     def register(
         self, source: Socket | int, on_ready: Callable[[Instant], None], *, until_writable: bool = False
     ) -> None:
-        """See Loop."""
+        """Register a source like `Loop.register`, and schedule the participant whenever the source is ready."""
 
         def deliver(now: Instant) -> None:
             self.was_called = True
@@ -36,32 +37,28 @@ class LoopPart:
         self._loop.register(source, deliver, until_writable=until_writable)
 
     def unregister(self, source: Socket | int) -> None:
-        """See Loop."""
         self._loop.unregister(source)
 
     @property
     def is_stopping(self) -> bool:
-        """See Loop."""
         return self._loop.is_stopping
 
 
 class SharedLoopParticipant:
-    """Several participants as one."""
+    """Combine several participants into one, running each only when it has work."""
 
     def __init__(self, participants: Sequence[tuple[LoopPart, Participant]]) -> None:
         self._participants = participants
         self._due_us: list[float] = [0] * len(participants)
 
     def deadline(self) -> float:
-        """See Participant."""
         return min(self._due_us, default=inf)
 
     def on_turn(self, now: Instant) -> None:
-        """See Participant."""
-        for place, (part, participant) in enumerate(self._participants):
-            if part.was_called or now.boot_us >= self._due_us[place]:
+        for index, (part, participant) in enumerate(self._participants):
+            if part.was_called or now.boot_us >= self._due_us[index]:
                 part.was_called = False
                 set_log_node(part.name)
                 participant.on_turn(now)
                 due_us = participant.deadline()
-                self._due_us[place] = inf if due_us is None else due_us
+                self._due_us[index] = inf if due_us is None else due_us

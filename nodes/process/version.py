@@ -1,6 +1,6 @@
-"""The version of Aulario: `RELEASE` and the time of the newest commit, so that each commit has a higher one.
+"""Aulario's version: `RELEASE` plus the time of the latest commit, so that it increases with every commit.
 
-The build reads it here, too, so this module imports none of the project.
+The build also loads this module, so it must not import anything from the project.
 """
 
 from __future__ import annotations
@@ -18,20 +18,20 @@ _HOME: Final = Path(__file__).parents[2]
 
 @cache
 def version() -> str:
-    """The version of this checkout, or of the installed package."""
+    """Return the version of this checkout or of the installed package."""
     return version_of(_HOME) if (_HOME / "pyproject.toml").exists() else metadata.version("aulario")
 
 
 def version_of(folder: Path) -> str:
-    """The version of a checkout. Without git's history, the newest file counts."""
+    """Return the version of a checkout. Without git history, use the newest source file's modification time."""
     newest = _commit_time(folder) or max(int(file.stat().st_mtime) for file in folder.glob("[!.]*/**/*.py"))
     at = datetime.fromtimestamp(newest, UTC)
     return f"{RELEASE}.{at:%Y%m%d}.{int(at.strftime('%H%M%S'))}"
 
 
 def _commit_time(folder: Path) -> int | None:
-    """None if git does not know it, or is missing."""
-    if not (folder / ".git").exists():  # a folder around it may be a checkout of something else
+    """Return the Unix time of the latest commit, or None if git or the repository is unavailable."""
+    if not (folder / ".git").exists():  # git could otherwise find an unrelated repository in a parent directory
         return None
     command = ["git", "-C", str(folder), "log", "-1", "--format=%ct"]
     try:

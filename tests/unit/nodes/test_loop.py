@@ -119,7 +119,7 @@ def test_what_a_callback_raises_ends_the_run(error: Exception, is_unexpected: bo
         loop.run(Turns(fail, deadline_us=0))
     loop.close()
     assert raised.value is error
-    assert ("an unexpected error ends the process" in [line["event"] for line in lines]) is is_unexpected
+    assert ("exiting after an unexpected error" in [line["event"] for line in lines]) is is_unexpected
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
