@@ -1,1 +1,1 @@
-"""The processes of the rooms application: servers and faculties, and their clients."""
+"""The servers, faculties and clients of the room allocation application."""

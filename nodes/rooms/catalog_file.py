@@ -1,4 +1,4 @@
-"""What a configuration says of rooms: the catalog that new terms open with (A1), and the terms there may be."""
+"""Load the configured room catalog that new terms start with (A1), and build the state machine from it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def rooms_of(config: ClusterConfig) -> Rooms:
-    """The state machine of a cluster with this configuration, before its first event. Raises ConfigError."""
+    """Return an empty state machine with the configured catalog, hold time and terms. Raises ConfigError."""
     from projections.rooms.machine import Rooms
 
     return Rooms(
@@ -27,16 +27,19 @@ def rooms_of(config: ClusterConfig) -> Rooms:
 
 
 def configured_catalog(config: ClusterConfig) -> Catalog:
-    """The catalog that new terms of a cluster open with. Raises ConfigError."""
+    """Return the catalog that the cluster's new terms start with. Raises ConfigError."""
     return load_catalog(config.catalog, {faculty.id: faculty.name for faculty in config.faculties})
 
 
 def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) -> Catalog:
-    """The rooms of a list (docs/lists.md), which may keep some for these `faculties`; None is the default catalog.
-    Raises ConfigError, naming every problem."""
+    """Load a catalog from a room file (docs/lists.md), or return the default catalog if `path` is None.
+
+    `faculties` maps ids to names, for rooms that the file reserves for a faculty. Raises ConfigError listing every
+    problem.
+    """
     if path is None:
         return default_catalog()
-    # What reads lists takes as long to import as all that most commands need.
+    # Imported lazily: the importer would double the import time of most commands.
     from nodes.rooms.lists.remarks import ListInvalid
     from nodes.rooms.lists.rooms import read_rooms
 
@@ -53,11 +56,18 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
 
 
 def catalog_text(rooms: Iterable[Room]) -> str:
-    """A CSV file that `load_catalog` reads without being told what its columns hold."""
+    """Return the rooms as CSV, with column titles that `load_catalog` recognizes."""
     text, rows = StringIO(), [("id", "kind", "building", "seats", "labels", "kept_for")]
     rows += [
-        (one.id, one.kind, one.building, str(one.seats or ""), ", ".join(one.labels), "; ".join(map(str, one.kept_for)))
-        for one in rooms
+        (
+            room.id,
+            room.kind,
+            room.building,
+            str(room.seats or ""),
+            ", ".join(room.labels),
+            "; ".join(map(str, room.kept_for)),
+        )
+        for room in rooms
     ]
     is_any_kept = any(row[-1] for row in rows[1:])
     csv.writer(text, lineterminator="\n").writerows(row if is_any_kept else row[:-1] for row in rows)

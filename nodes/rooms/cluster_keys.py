@@ -1,4 +1,4 @@
-"""The principals of the rooms application that have keys."""
+"""List the principals of a room allocation cluster and create their keys."""
 
 from __future__ import annotations
 
@@ -10,20 +10,23 @@ from nodes.rooms.principals import Principal, faculty, program
 
 
 def principals_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """All principals of a cluster: its processes, each faculty's programs, and the users of commands."""
-    return (*processes_of(config), *(program(one.id) for one in config.faculties), *LOCAL)
+    """Return all principals of a cluster: its processes, each faculty's programs, and the local CLI users."""
+    return (*processes_of(config), *(program(entry.id) for entry in config.faculties), *LOCAL)
 
 
 def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:
-    """Make and allow the keys of all principals that have none, and of `extra`. Raises KeysError, OSError."""
+    """Create and allow any missing keys of the cluster's principals and of `extra`.
+
+    Raises KeysError or OSError.
+    """
     make_missing(config.keys, (*principals_of(config), *extra))
 
 
 def shut_out(config: ClusterConfig) -> tuple[Principal, ...]:
-    """The processes of a cluster that have no allowed key here."""
+    """Return the cluster's processes that have no allowed key on this host."""
     return not_let_in(config.keys, processes_of(config))
 
 
 def processes_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """The servers, the witness and the faculties of a cluster."""
-    return (*nodes_of(config), *(faculty(one.id) for one in config.faculties))
+    """Return the principals of the cluster's servers, witness and faculties."""
+    return (*nodes_of(config), *(faculty(entry.id) for entry in config.faculties))

@@ -1,8 +1,8 @@
-"""The principals in a cluster of the rooms application.
+"""The principals of a room allocation cluster.
 
     server:a   witness   faculty:3   program:3/17   program:3/*   operator:ana   auditor:eva
 
-`program:3/*` is the key of a faculty's coordinators: it speaks for every program of that faculty, and no other.
+`program:3/*` is for a faculty's coordinators: it may act for any program of faculty 3, but not for other faculties.
 """
 
 from __future__ import annotations
@@ -19,28 +19,28 @@ EVERY_PROGRAM: Final = "*"
 
 
 def principal(text: str) -> Principal:
-    """The principal of that text. Raises ValueError with one sentence."""
+    """Parse a principal of this application. Raises ValueError."""
     return principals.principal(text, KINDS)
 
 
 def faculty(faculty_id: int) -> Principal:
-    """A faculty's process."""
+    """Return the principal of a faculty process."""
     return Principal("faculty", str(faculty_id))
 
 
 def program(faculty_id: int, program_id: int | None = None) -> Principal:
-    """A program of a faculty. None: a client that may speak for all of its programs."""
+    """Return the principal of one program, or of all the faculty's programs if `program_id` is None."""
     return Principal("program", f"{faculty_id}/{EVERY_PROGRAM if program_id is None else program_id}")
 
 
 def program_id_of(peer: Principal) -> int | None:
-    """The one program that a program's key speaks for; None if it speaks for all of its faculty."""
+    """Return the id of a program principal, or None if it represents all programs of its faculty."""
     _, _, program_id = peer.name.partition("/")
     return None if program_id == EVERY_PROGRAM else int(program_id)
 
 
 def _is_id(name: str) -> bool:
-    """Whether a text is the only spelling of a number, so that each principal has one text."""
+    """Return whether the text is a valid id in canonical form, so that each principal has only one spelling."""
     return name.isascii() and name.isdigit() and str(int(name[:20])) == name and int(name) <= ID_MAX
 
 

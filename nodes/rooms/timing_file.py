@@ -1,13 +1,14 @@
-"""Raw timings (A19) on disk: two files of blocks in a process's data directory, the newest kept.
+"""Store raw latency samples (A19) in two rotating files in a process's data directory.
 
-    begin         magic, since when the records are numbered (µs, wall clock)
-    each block    number of its first record, how many, bytes that follow, their CRC-32; then msgpack, an array a record
+    header   magic, and the wall-clock time (µs) at which record numbering started
+    block    first record number, record count, payload size, payload CRC-32; then msgpack with one array per record
 
-The hot path packs what ended together, while it is still in the processor's cache, and appends that to a bounded list;
-a thread writes what has gathered a moment later, so that no loop ever waits for the disk. A file that is full becomes
-the old one, in the place of the one before. What does not fit the list, or cannot be written, is counted and lost:
-timings are no promise, and no fsync is spent on them. A process that is killed takes the last fraction of a second
-along.
+The event loop serializes samples while they are still in the CPU cache and appends them to a bounded queue. A
+background thread writes them shortly afterwards, so the loop never waits for the disk. A full file replaces the
+previous old file.
+
+Storage is best effort and never calls fsync. Samples that overflow the queue or cannot be written are counted and
+dropped, and a killed process loses those of the last fraction of a second.
 """
 
 from __future__ import annotations
@@ -30,29 +31,29 @@ from projections.rooms.timings import Measured, MeasuredResult, Timing
 FILE_NAME: Final = "timings"
 OLD_NAME: Final = "timings.old"
 FILE_BYTES: Final = 4 << 20
-"""A file that has more becomes the old one: 40 000 records and more, so that at least as many are kept."""
+"""Size at which the file is rotated. It holds at least 40,000 records, so at least that many are retained."""
 
 PENDING_MAX: Final = 8_192
-"""Records that wait for the thread; one more is lost."""
+"""Maximum number of records queued for the writer thread. Further records are dropped."""
 
 GATHER_S: Final = 0.1
-"""Between the first record that waits and the write of all."""
+"""How long the writer thread collects records before writing them together."""
 
 _MAGIC: Final = b"aulario timings2"
 _HEADER: Final = struct.Struct("<16sQ")
 _BLOCK: Final = struct.Struct("<QIII")
-"""number of the first record, records, bytes, CRC-32"""
+"""Block header: first record number, record count, payload size, payload CRC-32."""
 
 
 class TimingFile(NamedTuple):
-    """What a process left: since when its records are numbered, and those it still has, in order of their numbers."""
+    """A process's retained latency samples in order, and the time at which their numbering started."""
 
     since_us: int
     timings: Sequence[Timing]
 
 
 class TimingWriter:
-    """Writes one process's files."""
+    """Write one process's latency samples to disk in a background thread."""
 
     def __init__(self, directory: Path, file_bytes: int = FILE_BYTES, pending_max: int = PENDING_MAX) -> None:
         self._directory = directory
@@ -76,11 +77,11 @@ class TimingWriter:
 
     @property
     def lost(self) -> int:
-        """Number of timings that were not written to a file."""
+        """The number of samples that were dropped instead of written."""
         return self._overflowed + self._unwritten
 
     def add(self, measured: Sequence[Measured | MeasuredResult]) -> None:
-        """Legs that have ended, one or more. Only ever called from the process's loop; never waits."""
+        """Queue one or more samples without blocking. Call this only from the process's event loop."""
         if self._added - self._taken + len(measured) > self._pending_max:
             self._overflowed += len(measured)
             return
@@ -91,7 +92,7 @@ class TimingWriter:
             self._wake.set()
 
     def close(self, time_limit_s: float = 2.0) -> None:
-        """Write what is there, then stop; give up on a disk that hangs."""
+        """Write the queued samples and stop the thread, waiting at most `time_limit_s` for the disk."""
         self._stopping.set()
         self._wake.set()
         self._thread.join(time_limit_s)
@@ -102,9 +103,9 @@ class TimingWriter:
             self._wake.wait()
             self._wake.clear()
             stopping = self._stopping.wait(GATHER_S)
-            self._is_awake = False  # before it looks: what comes after that wakes it again
+            self._is_awake = False  # reset before flushing, so that later samples wake the thread again
             self._flush()
-        self._give_back()
+        self._close_file()
 
     def _flush(self) -> None:
         pending = [self._pending.popleft() for _ in range(len(self._pending))]
@@ -116,13 +117,13 @@ class TimingWriter:
             self._write(pending)
         except OSError:
             self._unwritten += records
-            self._cut()
+            self._truncate()
 
     def _write(self, pending: Iterable[tuple[int, bytes]]) -> None:
         if self._file is None:
             self._open()
         if self._end >= self._file_bytes:
-            self._turn()
+            self._rotate()
         assert self._file is not None
         parts: list[bytes] = []
         number = self._next
@@ -131,21 +132,21 @@ class TimingWriter:
             number += records
         blocks = b"".join(parts)
         if self._file.write(blocks) != len(blocks):
-            raise OSError("the disk took a part of it")
+            raise OSError("incomplete write to the timings file")
         self._next = number
         self._end += len(blocks)
 
-    def _cut(self) -> None:
-        """Remove an incomplete block. Readers would stop there."""
+    def _truncate(self) -> None:
+        """Truncate an incomplete last block, because readers would stop at it."""
         if self._file is not None:
             try:
                 self._file.truncate(self._end)
                 self._file.seek(self._end)
             except OSError:
-                self._give_back()
+                self._close_file()
 
     def _open(self) -> None:
-        """Go on after the last whole block; made anew if there is no file or it is none of ours."""
+        """Open the file for appending after its last complete block. Recreate it if it is missing or invalid."""
         path = self._directory / FILE_NAME
         found = _read(path)
         old = _read(self._directory / OLD_NAME)
@@ -153,17 +154,17 @@ class TimingWriter:
         self._since_us = newest.since_us if newest is not None else time.time_ns() // 1_000
         self._next = max([1, *(block.first + block.records for part in (old, found) if part for block in part.blocks)])
         if found is None:
-            self._begin()
+            self._create()
         else:
             self._file, self._end = FileIO(path, "r+"), found.end
-            self._cut()
+            self._truncate()
 
-    def _turn(self) -> None:
-        self._give_back()
+    def _rotate(self) -> None:
+        self._close_file()
         (self._directory / FILE_NAME).replace(self._directory / OLD_NAME)
-        self._begin()
+        self._create()
 
-    def _begin(self) -> None:
+    def _create(self) -> None:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / FILE_NAME
         new = path.with_suffix(".new")
@@ -172,30 +173,33 @@ class TimingWriter:
         self._file, self._end = FileIO(path, "r+"), _HEADER.size
         self._file.seek(self._end)
 
-    def _give_back(self) -> None:
+    def _close_file(self) -> None:
         if self._file is not None:
             with suppress(OSError):
                 self._file.close()
             self._file = None
 
 
-class _Block(NamedTuple):
+class _TimingBlock(NamedTuple):
     first: int
     records: int
     packed: bytes
 
 
-class _Part(NamedTuple):
-    """One file: its whole blocks, and where the last of them ends."""
+class _ParsedTimingFile(NamedTuple):
+    """A parsed file: its complete blocks, and the offset at which the last one ends."""
 
     since_us: int
-    blocks: Sequence[_Block]
+    blocks: Sequence[_TimingBlock]
     end: int
 
 
 def read_timings(directory: Path) -> TimingFile | None:
-    """The timings a process left in its data directory, running or not; None if there are none that can be read."""
-    current = _read(directory / FILE_NAME)  # before the old one: it may become that meanwhile
+    """Read a process's latency samples from its data directory, or return None if none are readable.
+
+    The process may still be running.
+    """
+    current = _read(directory / FILE_NAME)  # read first, in case it is rotated between the two reads
     old = _read(directory / OLD_NAME)
     parts = [part for part in (old, current) if part is not None]
     if not parts:
@@ -205,7 +209,7 @@ def read_timings(directory: Path) -> TimingFile | None:
     return TimingFile(since_us, [timing for first in sorted(blocks) for timing in _timings(blocks[first])])
 
 
-def _read(path: Path) -> _Part | None:
+def _read(path: Path) -> _ParsedTimingFile | None:
     try:
         content = path.read_bytes()
     except OSError:
@@ -217,23 +221,23 @@ def _read(path: Path) -> _Part | None:
         return None
     blocks = list(_blocks(content))
     end = _HEADER.size + sum(_BLOCK.size + len(block.packed) for block in blocks)
-    return _Part(since_us, blocks, end)
+    return _ParsedTimingFile(since_us, blocks, end)
 
 
-def _blocks(content: bytes) -> Iterator[_Block]:
-    """The blocks before the first one that is damaged."""
-    at = _HEADER.size
-    while at + _BLOCK.size <= len(content):
-        first, records, size, crc = _BLOCK.unpack_from(content, at)
-        at += _BLOCK.size
-        packed = content[at : at + size]
+def _blocks(content: bytes) -> Iterator[_TimingBlock]:
+    """Yield the blocks up to the first damaged or incomplete one."""
+    offset = _HEADER.size
+    while offset + _BLOCK.size <= len(content):
+        first, records, size, crc = _BLOCK.unpack_from(content, offset)
+        offset += _BLOCK.size
+        packed = content[offset : offset + size]
         if len(packed) < size or crc32(packed) != crc:
             return
-        yield _Block(first, records, packed)
-        at += size
+        yield _TimingBlock(first, records, packed)
+        offset += size
 
 
-def _timings(block: _Block) -> Iterator[Timing]:
+def _timings(block: _TimingBlock) -> Iterator[Timing]:
     measured: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
-    for number, one in enumerate(measured, block.first):
-        yield Timing(number, *one)
+    for number, values in enumerate(measured, block.first):
+        yield Timing(number, *values)

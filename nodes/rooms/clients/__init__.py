@@ -1,1 +1,1 @@
-"""Who speaks to a cluster from outside: programs, loads, and peers that mean no good."""
+"""Clients of a room allocation cluster: programs, operators, load generators and an authentication probe."""

@@ -1,4 +1,4 @@
-"""One attempt of a program: a connection of its own to its faculty, one question, and its answer."""
+"""Send a program's request to its faculty once, on a new connection, and wait for the reply."""
 
 from __future__ import annotations
 
@@ -15,8 +15,14 @@ from nodes.transport.sockets import Context, Security
 
 
 class Attempted(NamedTuple):
-    """How an attempt ended, at `ended_us`. `answer` is None if none came in time. `was_let_in`: the question may have
-    arrived. `is_refused`: the faculty does not allow this key. `was_there`: a process listened at the address."""
+    """The outcome of one attempt.
+
+    answer       the reply, or None if none arrived in time
+    ended_us     the boot time at which the attempt ended
+    was_let_in   the handshake succeeded, so the request may have been delivered
+    is_refused   the faculty rejected the client's key
+    was_there    a process was listening at the address
+    """
 
     answer: bytes | None
     ended_us: int
@@ -34,10 +40,13 @@ def attempt(
     security: Security,
     there_by_us: int | None = None,
 ) -> Attempted:
-    """Ask once, and wait until that time (boot time in µs) at most, or until `there_by_us` if nothing listens there by
-    then, or until the faculty ends. A REQ socket takes no second question."""
+    """Send `payload` once and wait for the reply until `until_us` (boot time in µs).
+
+    Give up at `there_by_us` if nothing is listening by then. Also give up early if the faculty disconnects or rejects
+    the key. Each attempt uses a new socket, because a REQ socket cannot resend an unanswered request.
+    """
     socket, events = sockets.watched_req(context, endpoint, faculty, security)
-    watch, answer = Watch(events), None
+    monitor, answer = Watch(events), None
     refused_us = read_clock().boot_us + REFUSED_US
     poller = zmq.Poller()
     poller.register(socket, zmq.POLLIN)
@@ -46,20 +55,20 @@ def attempt(
         socket.send(payload, zmq.NOBLOCK)
         while answer is None:
             due_us = until_us
-            if watch.is_refused:
+            if monitor.is_refused:
                 due_us = min(until_us, refused_us)
-            elif there_by_us is not None and not watch.was_there:
+            elif there_by_us is not None and not monitor.was_there:
                 due_us = min(until_us, there_by_us)
             left_ms = -(-(due_us - read_clock().boot_us) // 1_000)
             with interruptible():
                 ready = dict(poller.poll(max(left_ms, 0)))
-            watch.read_connection_events()
+            monitor.read_connection_events()
             if socket in ready:
                 answer = socket.recv(zmq.NOBLOCK)
-            elif left_ms <= 0 or watch.was_cut_off:
+            elif left_ms <= 0 or monitor.was_cut_off:
                 break
         ended_us = read_clock().boot_us
     finally:
         socket.close()
-        watch.close()
-    return Attempted(answer, ended_us, watch.was_let_in, watch.is_refused, watch.was_there)
+        monitor.close()
+    return Attempted(answer, ended_us, monitor.was_let_in, monitor.is_refused, monitor.was_there)

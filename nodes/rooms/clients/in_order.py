@@ -1,7 +1,7 @@
-"""Requests that are decided in their order, though many are under way at once.
+"""Pipeline requests while making sure that the server decides them in order.
 
-A faculty takes what comes on one connection in the order in which it was sent, hands it on so, and the server decides
-it so. So each faculty has one connection here, and only one faculty's requests are under way at a time.
+A faculty forwards the requests from one connection in the order they were sent, and the server decides them in that
+order. This client therefore uses one connection per faculty, and has requests in flight to only one faculty at a time.
 """
 
 from __future__ import annotations
@@ -22,12 +22,14 @@ from nodes.transport.sockets import Context, Security, Socket
 from projections.rooms.commands import LIMIT_REACHED, UNAVAILABLE
 
 SILENT_US: Final = 2_000_000
-"""If the first one under way is not answered for so long, all of them are sent again on a new connection. A faculty
-that still has them takes them for what they are."""
+"""If the oldest request in flight is unanswered for this long, all are resent on a new connection.
+
+A faculty that is still processing them recognizes them as duplicates.
+"""
 
 
-class _Sent(NamedTuple):
-    place: int
+class _SentRequest(NamedTuple):
+    position: int
     began_us: int
 
 
@@ -41,32 +43,32 @@ def ask_in_order(
     *,
     stops_on_signals: bool = False,
 ) -> None:
-    """Ask for everything; each request has its transaction id.
+    """Send all requests in order and report their results. Every request must have a transaction id.
 
-    answer_ms          how long a faculty takes at the longest
-    security_of        gets the faculty of the programs that ask
-    at_once_max        how many may be under way once this one is
-    on_result          gets each result with the faculty that gave it, and says whether to go on. If not, those under
-                       way are still waited for
-    stops_on_signals   SIGINT and SIGTERM end it at once: what was under way then is in doubt
+    answer_ms          the maximum time that a faculty takes to reply
+    security_of        returns the security for the programs of a faculty, given its id
+    at_once_max        returns how many requests may be in flight, including the given one
+    on_result          called with the faculty id and each result; returns whether to continue. After False, the
+                       requests already in flight are still awaited
+    stops_on_signals   stop immediately on SIGINT or SIGTERM, leaving the outcome of in-flight requests unknown
 
-    What has no definite result is asked for again before anything new, ASKS_MAX times in all.
+    A request without a definite result is retried before any new one is sent, up to ASKS_MAX tries in total.
     """
-    line = _Line(wishes, answer_ms * 1_000 + SLACK_US, context, security_of, at_once_max, on_result)
+    pipeline = _OrderedPipeline(wishes, answer_ms * 1_000 + SLACK_US, context, security_of, at_once_max, on_result)
     if stops_on_signals:
-        line.loop.stop_on_signals()
+        pipeline.loop.stop_on_signals()
     try:
-        line.loop.run(line)
+        pipeline.loop.run(pipeline)
     finally:
-        line.close()
+        pipeline.close()
 
 
-class _Line:
-    """All requests; a `Participant` of its own loop. `_under_way` has them in the order in which they were sent."""
+class _OrderedPipeline:
+    """Send the requests from a private event loop. `_in_flight` holds the unanswered ones in sending order."""
 
     def __init__(
         self,
-        wishes: Sequence[Wish],
+        requests: Sequence[Wish],
         answer_us: int,
         context: Context,
         security_of: Callable[[int], Security],
@@ -74,63 +76,62 @@ class _Line:
         on_result: Callable[[int, Res], bool],
     ) -> None:
         self.loop = Loop()
-        self._wishes, self._answer_us, self._context = wishes, answer_us, context
+        self._requests, self._answer_us, self._context = requests, answer_us, context
         self._security_of, self._at_once_max, self._on_result = security_of, at_once_max, on_result
-        self._waiting = deque(range(len(wishes)))
-        self._under_way: dict[str, _Sent] = {}
-        self._again: list[int] = []
-        self._asks: Counter[int] = Counter()
+        self._waiting = deque(range(len(requests)))
+        self._in_flight: dict[str, _SentRequest] = {}
+        self._to_retry: list[int] = []
+        self._tries: Counter[int] = Counter()
         self._in_doubt: set[int] = set()
-        self._goes_on = True
+        self._should_continue = True
         self._sockets: dict[int, Socket] = {}
         self._connected_us = 0
 
     @property
-    def _first(self) -> _Sent:
-        return next(iter(self._under_way.values()))
+    def _oldest(self) -> _SentRequest:
+        return next(iter(self._in_flight.values()))
 
     def deadline(self) -> int:
-        """See Participant."""
-        if not self._under_way:
+        if not self._in_flight:
             return 0
-        began_us = self._first.began_us
+        began_us = self._oldest.began_us
         return min(began_us + self._answer_us, max(began_us, self._connected_us) + SILENT_US)
 
     def on_turn(self, now: Instant) -> None:
-        """Give up what took too long, send again what may be lost, send what may be sent."""
-        for transaction_id, (place, began_us) in list(self._under_way.items()):
+        """Expire overdue requests, resend those that may be lost, and send as many new ones as allowed."""
+        for transaction_id, (position, began_us) in list(self._in_flight.items()):
             if now.boot_us >= began_us + self._answer_us:
-                self._take(self._wishes[place].faculty.id, Res(transaction_id, UNKNOWN))
-        if self._under_way and now.boot_us >= self.deadline():
-            self._hang_up()
+                self._handle_result(self._requests[position].faculty.id, Res(transaction_id, UNKNOWN))
+        if self._in_flight and now.boot_us >= self.deadline():
+            self._disconnect()
             self._connected_us = now.boot_us
-            for place, _ in self._under_way.values():
-                self._in_doubt.add(place)
-                self._send(self._wishes[place])
-        if not self._under_way:
-            self._waiting.extendleft(sorted(self._again, reverse=True))
-            self._again.clear()
-        while self._goes_on and self._waiting and self._may_send(self._wishes[self._waiting[0]]):
-            place = self._waiting.popleft()
-            self._asks[place] += 1
-            self._under_way[_id_of(self._wishes[place])] = _Sent(place, now.boot_us)
-            self._send(self._wishes[place])
-        if not self._under_way:
+            for position, _ in self._in_flight.values():
+                self._in_doubt.add(position)
+                self._send(self._requests[position])
+        if not self._in_flight:
+            self._waiting.extendleft(sorted(self._to_retry, reverse=True))
+            self._to_retry.clear()
+        while self._should_continue and self._waiting and self._may_send(self._requests[self._waiting[0]]):
+            position = self._waiting.popleft()
+            self._tries[position] += 1
+            self._in_flight[_id_of(self._requests[position])] = _SentRequest(position, now.boot_us)
+            self._send(self._requests[position])
+        if not self._in_flight:
             self.loop.stop()
 
     def close(self) -> None:
-        """Give all sockets back."""
-        self._hang_up()
+        """Close all sockets and the event loop."""
+        self._disconnect()
         self.loop.close()
 
-    def _may_send(self, wish: Wish) -> bool:
-        if not self._under_way:
+    def _may_send(self, pending: Wish) -> bool:
+        if not self._in_flight:
             return True
-        is_same = self._wishes[self._first.place].faculty.id == wish.faculty.id
-        return is_same and not self._again and len(self._under_way) < self._at_once_max(wish)
+        is_same = self._requests[self._oldest.position].faculty.id == pending.faculty.id
+        return is_same and not self._to_retry and len(self._in_flight) < self._at_once_max(pending)
 
-    def _send(self, wish: Wish) -> None:
-        faculty = wish.faculty
+    def _send(self, pending: Wish) -> None:
+        faculty = pending.faculty
         socket = self._sockets.get(faculty.id)
         if socket is None:
             security = self._security_of(faculty.id)
@@ -138,9 +139,9 @@ class _Line:
             socket = sockets.request_line(self._context, faculty.endpoint, peer, security)
             self._sockets[faculty.id] = socket
             self.loop.register(socket, partial(self._on_ready, faculty.id, socket))
-        sockets.send_parts(socket, b"", wire.encode(wish.request, Encoding.MSGPACK))
+        sockets.send_parts(socket, b"", wire.encode(pending.request, Encoding.MSGPACK))
 
-    def _hang_up(self) -> None:
+    def _disconnect(self) -> None:
         for socket in self._sockets.values():
             self.loop.unregister(socket)
             socket.close()
@@ -150,23 +151,23 @@ class _Line:
         for frames in drain(socket):
             for message in wire.decode_answers(frames[-1]).messages:
                 if isinstance(message, Res):
-                    self._take(faculty_id, message)
+                    self._handle_result(faculty_id, message)
 
-    def _take(self, faculty_id: int, res: Res) -> None:
-        sent = self._under_way.pop(res.transaction_id, None)
+    def _handle_result(self, faculty_id: int, res: Res) -> None:
+        sent = self._in_flight.pop(res.transaction_id, None)
         if sent is None:
-            return  # it was sent twice, and is answered twice
+            return  # a duplicate reply to a resent request
         if res.status == UNKNOWN:
-            self._in_doubt.add(sent.place)
-        elif res.status == UNAVAILABLE and sent.place in self._in_doubt:
-            res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # it speaks for one of several attempts
-        is_open = res.status in (UNKNOWN, UNAVAILABLE) and res.code != LIMIT_REACHED
-        if is_open and self._goes_on and self._asks[sent.place] < ASKS_MAX:
-            self._again.append(sent.place)
+            self._in_doubt.add(sent.position)
+        elif res.status == UNAVAILABLE and sent.position in self._in_doubt:
+            res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # an earlier attempt may have succeeded
+        is_retryable = res.status in (UNKNOWN, UNAVAILABLE) and res.code != LIMIT_REACHED
+        if is_retryable and self._should_continue and self._tries[sent.position] < ASKS_MAX:
+            self._to_retry.append(sent.position)
         elif not self._on_result(faculty_id, res):
-            self._goes_on = False
+            self._should_continue = False
 
 
-def _id_of(wish: Wish) -> str:
-    assert wish.request.transaction_id is not None, "it can be sent again"
-    return wish.request.transaction_id
+def _id_of(pending: Wish) -> str:
+    assert pending.request.transaction_id is not None, "a request needs a transaction id so that it can be retried"
+    return pending.request.transaction_id

@@ -1,6 +1,7 @@
-"""A client can be interrupted (Ctrl-C, SIGTERM, the end of its terminal) only while it waits.
+"""Let signals (Ctrl-C, SIGTERM, a closed terminal) interrupt a client only while it is waiting.
 
-An exception while a socket is made or closed would leave an unknown socket open, and its context would never end.
+An exception raised while a socket is being created or closed would leak the socket, and terminating its ZeroMQ context
+would then block forever.
 """
 
 from __future__ import annotations
@@ -11,14 +12,15 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import Final
 
 SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-"""What ends a command."""
+"""The signals that terminate a command."""
 
 
 def interrupt_on_signals() -> None:
-    """Let SIGTERM, SIGINT and SIGHUP raise KeyboardInterrupt.
+    """Make SIGTERM, SIGINT and SIGHUP raise KeyboardInterrupt.
 
-    A shell starts background commands with SIGINT ignored; here it counts all the same. An ignored SIGHUP (`nohup`)
-    stays ignored."""
+    SIGINT is handled even if it was ignored, as it is for a shell's background commands. An ignored SIGHUP (`nohup`)
+    stays ignored.
+    """
     for number in SIGNALS:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
@@ -26,7 +28,7 @@ def interrupt_on_signals() -> None:
 
 @contextmanager
 def undisturbed() -> Iterator[None]:
-    """Ignore Ctrl-C during the block. For clean-up that ends by itself."""
+    """Ignore SIGINT, SIGTERM and SIGHUP during the block. Use this only for cleanup that is sure to finish."""
     before = {number: signal.signal(number, signal.SIG_IGN) for number in SIGNALS}
     try:
         yield
@@ -36,13 +38,15 @@ def undisturbed() -> Iterator[None]:
 
 
 def only_while_waiting() -> AbstractContextManager[None]:
-    """Hold interrupts back during the block, but for where it is `interruptible`. The calling thread must be the only
-    one that takes signals, which libzmq's never do."""
+    """Defer interrupts during the block, except inside nested `interruptible` blocks.
+
+    The calling thread must be the only one that receives signals. libzmq's threads never do.
+    """
     return _masked(signal.SIG_BLOCK)
 
 
 def interruptible() -> AbstractContextManager[None]:
-    """Let interrupts through during the block. One that was held back comes at once."""
+    """Allow interrupts during the block. A deferred signal is delivered immediately."""
     return _masked(signal.SIG_UNBLOCK)
 
 

@@ -1,4 +1,4 @@
-"""What the clients of a load saw."""
+"""Record the results that load-test clients receive, for later comparison with the log."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from projections.rooms.commands import ACCEPTED, INVALID
 
 
 class NewResult(NamedTuple):
-    """The first result seen of an event that a later epoch brought about."""
+    """The epoch and arrival time of the first result that was decided in a newer epoch."""
 
     epoch: int
     boot_us: int
 
 
 class Journal:
-    """Every definite result once, and whatever should not have been said."""
+    """Record each definite result once, along with any replies that contradict the protocol."""
 
     def __init__(self) -> None:
         self.statuses: Counter[str] = Counter()
@@ -32,17 +32,17 @@ class Journal:
         self._awaited_epoch: int | None = None
 
     def await_epoch_after(self, epoch: int) -> None:
-        """From now on note the first result of an event of a higher epoch in `new_result`."""
+        """Reset `new_result`, and set it when the first result from an epoch above `epoch` arrives."""
         self.new_result = None
         self._awaited_epoch = epoch
 
     def saw(self, faculty_id: int, res: Res, began_us: int) -> None:
-        """A definite result has come, for the first time; what asked for it was first sent at `began_us`."""
-        ended_us = read_clock().boot_us  # not the turn's: it may have come later than that
+        """Record the first definite result of a request that was first sent at boot time `began_us`."""
+        ended_us = read_clock().boot_us  # the result may have arrived after the loop last read the clock
         self.statuses[res.status] += 1
         receipt = res.receipt
         if res.status == INVALID:
-            self._contradict(faculty_id, res, "nothing invalid was asked")
+            self._contradict(faculty_id, res, "a valid request was rejected as invalid")
         if receipt is None:
             return
         self.spans.append(Span(began_us, ended_us, receipt.seq))
@@ -54,17 +54,17 @@ class Journal:
             self.new_result = NewResult(receipt.epoch, ended_us)
 
     def saw_again(self, faculty_id: int, first: Res, second: Res) -> None:
-        """What ended with `first` has been asked again and told the second time."""
+        """Record a contradiction if a repeated request returned a different result than the first time."""
         if not _same(first, second):
-            self._contradict(faculty_id, second, f"it was {first.status} before")
+            self._contradict(faculty_id, second, f"differs from the first result ({first.status})")
 
     def _contradict(self, faculty_id: int, res: Res, why: str) -> None:
-        """A client was told what it must not be told."""
+        """Record a reply that the client should never have received."""
         self.contradictions.append(f"faculty {faculty_id}, {res.transaction_id}: {why}: {res.status} {res.reason}")
 
 
 def _same(first: Res, second: Res) -> bool:
-    """Equal in all but today's number of copies (A10)."""
+    """Compare two results, ignoring the number of copies, which can change over time (A10)."""
     if first.receipt is None or second.receipt is None:
         return first == second
     return first._replace(receipt=first.receipt._replace(copies=0)) == second._replace(

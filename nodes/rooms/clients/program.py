@@ -1,4 +1,4 @@
-"""A program: it asks its faculty and waits, within a time limit that follows what it has measured (A3)."""
+"""Client for an academic program: send a request to its faculty and wait, with an adaptive timeout (A3)."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from projections.rooms.commands import UNAVAILABLE
 
 CLASSROOMS_DRAWN: Final = (7, 10)
 LABS_DRAWN: Final = (2, 4)
-"""The ranges of a random request, both ends included (A3)."""
+"""Inclusive ranges for the numbers of classrooms and labs in a random request (A3)."""
 
 ATTEMPTS_MAX: Final = 3
-"""How often one request is sent within its time limit, each time on a fresh connection with the same id."""
+"""Maximum attempts per request within its timeout. Each uses a new connection and the same transaction id."""
 
 
 class TimeLimit:
-    """How long a program waits: smoothed round trip + 4 × its mean deviation, within bounds.
+    """An adaptive timeout: the smoothed round-trip time plus 4 × its mean deviation, clamped to a range.
 
-    The estimator is TCP's (RFC 6298: gains 1/8 and 1/4). Before the first measurement the limit is
-    `max_us`: a faculty answers within its own time limit, and the default is a little more than that.
+    This is TCP's estimator (RFC 6298, gains 1/8 and 1/4). Until the first measurement the timeout is `max_us`, whose
+    default is slightly longer than the time within which a faculty always replies.
     """
 
     def __init__(self, min_us: int = 2_000_000, max_us: int = 12_000_000) -> None:
@@ -41,13 +41,13 @@ class TimeLimit:
 
     @property
     def us(self) -> int:
-        """The limit now, in µs."""
+        """The current timeout in µs."""
         if self._smoothed_us is None:
             return self._max_us
         return min(max(int(self._smoothed_us + 4 * self._deviation_us), self._min_us), self._max_us)
 
     def observe(self, round_trip_us: int) -> None:
-        """A request was answered after so long."""
+        """Update the estimate with a measured round-trip time."""
         if self._smoothed_us is None:
             self._smoothed_us, self._deviation_us = float(round_trip_us), round_trip_us / 2
             return
@@ -55,22 +55,24 @@ class TimeLimit:
         self._smoothed_us += (round_trip_us - self._smoothed_us) / 8
 
     def missed(self) -> None:
-        """A request was not answered in time: wait as long as allowed until something is measured again."""
+        """Record a timeout, and fall back to the maximum until the next measurement."""
         self._smoothed_us = None
         self._deviation_us = 0.0
 
 
 NOT_LET_IN: Final = "NOT_LET_IN"
-"""Code of UNAVAILABLE that the program itself makes: its faculty does not allow its key."""
+"""Error code of a client-generated UNAVAILABLE result: the peer rejected the client's key."""
 
 
 THERE_WITHIN_US: Final = 1_000_000
-"""A program stops waiting for a faculty if nothing has listened at its address for so long."""
+"""How long a client waits for a process to listen at the address before it gives up."""
 
 
 class ProgramReply(NamedTuple):
-    """The faculty answered, was never reached, or does not allow the key. `elapsed_us` is the time from the first
-    attempt until that was known."""
+    """The result of a request: the faculty's reply, or a client-generated connection or key error.
+
+    `elapsed_us` is measured from the start of the first attempt.
+    """
 
     res: Res
     elapsed_us: int
@@ -78,7 +80,7 @@ class ProgramReply(NamedTuple):
 
 
 class NoAnswer(NamedTuple):
-    """No answer came in time. The outcome is unknown. Ask again with `transaction_id` to learn it."""
+    """The request timed out and its outcome is unknown. Retry with `transaction_id` to find it out."""
 
     transaction_id: str
     elapsed_us: int
@@ -86,21 +88,21 @@ class NoAnswer(NamedTuple):
 
     @property
     def how_to_ask_again(self) -> str:
-        """One sentence for people."""
-        return f"ask again with transaction id {self.transaction_id}: that gives the first result, and no second one"
+        """A sentence that tells the user how to retry safely."""
+        return f"retry with transaction id {self.transaction_id} to get the result; the request will not run twice"
 
 
 def draw_request(random: Random, program: str, term: str | None = None) -> ProgramRequest:
-    """A random request (A3): 7–10 classrooms, 2–4 labs."""
+    """Return a random request for 7–10 classrooms and 2–4 labs (A3)."""
     return ProgramRequest(program, random.randint(*CLASSROOMS_DRAWN), random.randint(*LABS_DRAWN), term)
 
 
 class Asking:
-    """One request within its time limit, without a socket or a clock: the same id in every attempt, each attempt on a
-    connection of its own. `payload` is what each sends; `limit` learns from the outcome. A refusal that does not
-    speak for every attempt is UNKNOWN.
+    """The retry state of one request. It uses no socket or clock.
 
-    An id is drawn if the request has none, so that it can be sent again without being another request.
+    Every attempt sends the same `payload` on a new connection, and the outcome updates `limit`. A transaction id is
+    generated if the request has none, which makes retries idempotent. UNAVAILABLE after an unanswered attempt is
+    reported as UNKNOWN.
     """
 
     def __init__(
@@ -114,14 +116,14 @@ class Asking:
         self._attempts = 0
 
     def next_attempt(self) -> int | None:
-        """Until when (boot time in µs) the attempt that begins now waits; None: there is no further one."""
+        """Start an attempt and return its deadline (boot time in µs), or None if no attempts are left."""
         if self._attempts == ATTEMPTS_MAX:
             return None
         self._attempts += 1
         return self._began_us + self._limit_us * self._attempts // ATTEMPTS_MAX
 
     def on_payload(self, payload: bytes, now_us: int) -> ProgramReply | None:
-        """What the present attempt was answered; None if that is not what a faculty says."""
+        """Decode the reply to the current attempt. Return None if it has no result for this transaction."""
         for message in wire.decode_answers(payload).messages:
             if isinstance(message, Res) and message.transaction_id == self.transaction_id:
                 elapsed_us = now_us - self._began_us
@@ -130,25 +132,28 @@ class Asking:
         return None
 
     def _in_doubt(self, res: Res) -> Res:
-        """UNAVAILABLE speaks for one attempt: an earlier one that was not answered may have been taken, by the
-        faculty before it was started again, or may yet arrive."""
+        """Turn UNAVAILABLE into UNKNOWN if there was an earlier attempt.
+
+        UNAVAILABLE covers only the attempt it answers. An earlier one may have been accepted before the faculty
+        restarted, or may still arrive.
+        """
         if res.status != UNAVAILABLE or self._attempts == 1:
             return res
-        sentence = "an earlier attempt was not answered and may have been taken; ask again with this id"
+        sentence = "an earlier attempt got no reply and may have been processed; retry with the same transaction id"
         return Res(res.transaction_id, UNKNOWN, None, f"{sentence}; {res.reason}" if res.reason else sentence)
 
     def not_let_in(self, sentence: str, now_us: int) -> ProgramReply:
-        """No attempt was let in, and none will be: nothing was asked."""
+        """Return the result for a rejected key, with `sentence` as the reason. The request was not sent."""
         res = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
         return ProgramReply(res, now_us - self._began_us, self._attempts)
 
     def not_reached(self, called: str, now_us: int) -> ProgramReply:
-        """No connection of any attempt ever stood: nothing was asked."""
+        """Return the result for a faculty that no attempt could connect to. The request was not sent."""
         self._limit.missed()
         return ProgramReply(not_reached(self.transaction_id, [called]), now_us - self._began_us, self._attempts)
 
     def give_up(self, now_us: int) -> NoAnswer:
-        """No attempt was answered."""
+        """Record a timeout and return the result for a request whose attempts all went unanswered."""
         self._limit.missed()
         return NoAnswer(self.transaction_id, now_us - self._began_us, self._attempts)
 
@@ -163,11 +168,12 @@ def ask(
     security: Security,
     encoding: Encoding = Encoding.MSGPACK,
 ) -> ProgramReply | NoAnswer:
-    """Ask `faculty`, at `endpoint`, and wait for its answer, at most `limit.us`; the limit learns from it. It is
-    asked again after UNKNOWN, and if the connection ends.
+    """Send a request to `faculty` at `endpoint` and wait at most `limit.us` for the result, updating `limit`.
 
-    Two results come sooner: UNAVAILABLE with code NOT_LET_IN if the faculty does not allow `security`'s key, and with
-    code NOT_REACHED if nothing listens there. The latter also comes in the end if no connection was ever made."""
+    The request is retried after UNKNOWN or a lost connection. Return UNAVAILABLE early, with code NOT_LET_IN if the
+    faculty rejects the key of `security`, or NOT_REACHED if nothing is listening. NOT_REACHED is also returned at the
+    timeout if no handshake ever succeeded.
+    """
     began_us = read_clock().boot_us
     asking = Asking(request, limit, began_us, encoding)
     was_let_in = was_there = False
@@ -182,7 +188,7 @@ def ask(
         was_let_in |= attempted.was_let_in
         was_there |= attempted.was_there
         if attempted.is_refused and not was_let_in:
-            sentence = f"{faculty} at {endpoint} does not let this key in; nothing was asked"
+            sentence = f"{faculty} at {endpoint} rejected this client's key; the request was not sent"
             return asking.not_let_in(sentence, attempted.ended_us)
         if not was_there and attempted.ended_us >= began_us + THERE_WITHIN_US:
             break

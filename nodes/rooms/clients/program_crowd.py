@@ -1,7 +1,7 @@
-"""Many programs at their faculties at once, in one loop: what each was told and how long that took (A3, A19).
+"""Send many programs' requests concurrently from one event loop, recording results and latencies (A3, A19).
 
-Each program is as nodes.rooms.clients.program has it: a REQ connection for every attempt, the same transaction id in
-all of them. A result that is not definite is asked for again, at most ASKS_MAX times in all.
+Each program behaves as in nodes.rooms.clients.program: every attempt uses a new REQ connection and the same transaction
+id. A request without a definite result is retried, up to ASKS_MAX tries in total.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from projections.rooms.timings import DEFINITE, Told
 
 ASKS_MAX: Final = 3
 SLACK_US: Final = 2_000_000
-"""A program waits this much longer than its faculty takes at the longest, and never less than this."""
+"""A program's minimum timeout, and the margin that its maximum timeout adds to the faculty's reply deadline."""
 
 
 class Wish(NamedTuple):
-    """What one program will ask of its faculty."""
+    """A request that a client will send, and the faculty to send it to."""
 
     faculty: FacultyConfig
     request: ProgramRequest
@@ -48,35 +48,37 @@ def run_crowd(
     on_result: Callable[[int, Res], bool] = lambda *_: True,
     stops_on_signals: bool = False,
 ) -> list[Told]:
-    """Send all requests, `in_flight_max` at a time, and give what each program was told, in the order of their ends.
+    """Send all requests, `in_flight_max` at a time, and return their outcomes in order of completion.
 
-    on_told            is called in the loop for each program
-    security_of        gets the faculty of the programs that ask
-    journal            gets the definite results
-    on_result          gets each last result with the faculty that gave it, and says whether to go on
-    stops_on_signals   SIGINT and SIGTERM end it early: what was under way then is in doubt
+    on_told            called from the event loop with each outcome
+    security_of        returns the security for the programs of a faculty, given its id
+    journal            records the definite results
+    on_result          called with the faculty id and each final result; returns whether to continue
+    stops_on_signals   stop early on SIGINT or SIGTERM, leaving the outcome of in-flight requests unknown
     """
-    crowd = _Crowd(config, wishes, in_flight_max, context, security_of, on_told, journal or Journal(), on_result)
+    runner = _ConcurrentRunner(
+        config, wishes, in_flight_max, context, security_of, on_told, journal or Journal(), on_result
+    )
     if stops_on_signals:
-        crowd.loop.stop_on_signals()
+        runner.loop.stop_on_signals()
     try:
-        crowd.loop.run(crowd)
+        runner.loop.run(runner)
     finally:
-        crowd.close()
-    return crowd.told
+        runner.close()
+    return runner.outcomes
 
 
-class _Crowd:
-    """All programs; a `Participant` of its own loop, which ends when all were told."""
+class _ConcurrentRunner:
+    """Run the programs in a private event loop, which stops when all of them have finished."""
 
     def __init__(
         self,
         config: ClusterConfig,
-        wishes: Iterable[Wish],
+        requests: Iterable[Wish],
         in_flight_max: int,
         context: Context,
         security_of: Callable[[int], Security],
-        on_told: Callable[[Told], None],
+        on_outcome: Callable[[Told], None],
         journal: Journal,
         on_result: Callable[[int, Res], bool],
     ) -> None:
@@ -84,87 +86,84 @@ class _Crowd:
         self.context = context
         self.security_of = security_of
         self.limit = TimeLimit(SLACK_US, config.timing.answer_ms * 1_000 + SLACK_US)
-        self.told: list[Told] = []
+        self.outcomes: list[Told] = []
         self.journal = journal
         self.on_result = on_result
-        self._on_told = on_told
-        self._waiting = deque(wishes)
+        self._on_outcome = on_outcome
+        self._waiting = deque(requests)
         self._in_flight_max = in_flight_max
-        self._in_flight: set[_Program] = set()
+        self._in_flight: set[_ProgramCall] = set()
 
     def deadline(self) -> int | None:
-        """When the first attempt has waited long enough. 0: another program may begin, or none is left."""
+        """Return the earliest deadline of any attempt, or 0 (immediately) if nothing is in flight."""
         if not self._in_flight:
             return 0
         return min((program.until_us for program in self._in_flight), default=None)
 
     def on_turn(self, now: Instant) -> None:
-        """End what took too long, begin what may begin."""
-        for program in [one for one in self._in_flight if now.boot_us >= one.until_us]:
-            program.on_silence()
+        """Retry the attempts that timed out, and start waiting programs up to the concurrency limit."""
+        for program in [other for other in self._in_flight if now.boot_us >= other.until_us]:
+            program.attempt()
         while self._waiting and len(self._in_flight) < self._in_flight_max:
-            program = _Program(self, self._waiting.popleft())
+            program = _ProgramCall(self, self._waiting.popleft())
             self._in_flight.add(program)
             program.begin()
         if not self._in_flight:
             self.loop.stop()
 
-    def end(self, program: _Program, told: Told) -> None:
-        """A program knows all that it will ever know."""
+    def end(self, program: _ProgramCall, outcome: Told) -> None:
+        """Record a program's final outcome."""
         self._in_flight.discard(program)
-        self.told.append(told)
-        self._on_told(told)
+        self.outcomes.append(outcome)
+        self._on_outcome(outcome)
 
     def close(self) -> None:
-        """Give all sockets back."""
+        """Close all sockets and the event loop."""
         for program in self._in_flight:
-            program.hang_up()
+            program.disconnect()
         self.loop.close()
 
 
-class _Program:
-    """One program and its one request."""
+class _ProgramCall:
+    """A program that sends a single request and retries it as necessary."""
 
-    def __init__(self, crowd: _Crowd, wish: Wish) -> None:
-        self._crowd = crowd
-        self._faculty, self._request = wish
+    def __init__(self, runner: _ConcurrentRunner, pending: Wish) -> None:
+        self._runner = runner
+        self._faculty, self._request = pending
         self._socket: Socket | None = None
-        self._asking: Asking
-        self._asks = self._attempts = 0
+        self._retry_state: Asking
+        self._tries = self._attempts = 0
         self._began_us = read_clock().boot_us
         self.until_us = 0
 
     def begin(self) -> None:
-        """Ask, once more if it was asked before."""
-        self._asks += 1
-        self._asking = Asking(self._request, self._crowd.limit, read_clock().boot_us)
-        self._request = self._request._replace(transaction_id=self._asking.transaction_id)
-        self._attempt()
+        """Start or restart the request, always with the same transaction id."""
+        self._tries += 1
+        self._retry_state = Asking(self._request, self._runner.limit, read_clock().boot_us)
+        self._request = self._request._replace(transaction_id=self._retry_state.transaction_id)
+        self.attempt()
 
-    def hang_up(self) -> None:
-        """Close the connection of the present attempt."""
+    def disconnect(self) -> None:
+        """Close the connection of the current attempt."""
         if self._socket is not None:
-            self._crowd.loop.unregister(self._socket)
+            self._runner.loop.unregister(self._socket)
             self._socket.close()
             self._socket = None
 
-    def on_silence(self) -> None:
-        """The present attempt was not answered in time."""
-        self._attempt()
-
-    def _attempt(self) -> None:
-        self.hang_up()
-        until_us = self._asking.next_attempt()
+    def attempt(self) -> None:
+        """Send the request on a new connection, or give up if no attempts are left."""
+        self.disconnect()
+        until_us = self._retry_state.next_attempt()
         if until_us is None:
-            self._take(self._asking.give_up(read_clock().boot_us))
+            self._handle_reply(self._retry_state.give_up(read_clock().boot_us))
             return
         self._attempts += 1
         self.until_us = until_us
-        faculty, crowd = self._faculty, self._crowd
-        security = crowd.security_of(faculty.id)
-        self._socket = sockets.request_req(crowd.context, faculty.endpoint, principals.faculty(faculty.id), security)
-        self._crowd.loop.register(self._socket, self._on_ready)
-        self._socket.send(self._asking.payload, zmq.NOBLOCK)
+        faculty, runner = self._faculty, self._runner
+        security = runner.security_of(faculty.id)
+        self._socket = sockets.request_req(runner.context, faculty.endpoint, principals.faculty(faculty.id), security)
+        self._runner.loop.register(self._socket, self._on_ready)
+        self._socket.send(self._retry_state.payload, zmq.NOBLOCK)
 
     def _on_ready(self, now: Instant) -> None:
         assert self._socket is not None
@@ -172,23 +171,23 @@ class _Program:
             payload = self._socket.recv(zmq.NOBLOCK)
         except zmq.Again:
             return
-        reply = self._asking.on_payload(payload, now.boot_us)
+        reply = self._retry_state.on_payload(payload, now.boot_us)
         if reply is not None:
-            self.hang_up()
-            self._take(reply)
+            self.disconnect()
+            self._handle_reply(reply)
 
-    def _take(self, reply: ProgramReply | NoAnswer) -> None:
+    def _handle_reply(self, reply: ProgramReply | NoAnswer) -> None:
         res = reply.res if isinstance(reply, ProgramReply) else Res(reply.transaction_id, UNKNOWN)
-        if res.status in (UNKNOWN, UNAVAILABLE) and res.code != LIMIT_REACHED and self._asks < ASKS_MAX:
+        if res.status in (UNKNOWN, UNAVAILABLE) and res.code != LIMIT_REACHED and self._tries < ASKS_MAX:
             self.begin()
             return
         if res.status in DEFINITE:
-            self._crowd.journal.saw(self._faculty.id, res, self._began_us)
-        self._crowd.end(self, self._told(res))
-        if not self._crowd.on_result(self._faculty.id, res):
-            self._crowd.loop.stop()
+            self._runner.journal.saw(self._faculty.id, res, self._began_us)
+        self._runner.end(self, self._outcome(res))
+        if not self._runner.on_result(self._faculty.id, res):
+            self._runner.loop.stop()
 
-    def _told(self, res: Res) -> Told:
+    def _outcome(self, res: Res) -> Told:
         request, faculty = self._request, self._faculty
         return Told(
             faculty_id=faculty.id,

@@ -1,4 +1,4 @@
-"""Tries every port of a cluster with a key that is not allowed (CP11)."""
+"""Check that every port of a cluster rejects a client with an unknown key (CP11)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from nodes.transport.sockets import Context, Security, Socket
 from projections.rooms.commands import Reserve
 
 PATIENCE_US: Final = 1_000_000
-"""How long an answer is waited for: a handshake takes a few ms."""
+"""How long to wait for replies. A handshake takes a few milliseconds."""
 
 POLL_MS: Final = 50
 _PROGRAM: Final = ProgramRequest("stranger", 1, 0, "stranger", "stranger")
@@ -31,7 +31,7 @@ _ANYTHING: Final = b"\x00"
 
 
 class Handshake(NamedTuple):
-    """A port that was tried, the HTTP endpoint of its process, and whether an answer came."""
+    """The result of probing one port: the listener's name, its process's HTTP endpoint, and whether it replied."""
 
     door: str
     http: str
@@ -39,35 +39,36 @@ class Handshake(NamedTuple):
 
 
 class UnauthenticatedClient:
-    """Knows all public keys, and has a key of its own that is on no allow-list."""
+    """Socket security for a client that knows all public keys but whose own key is not allowed."""
 
     def __init__(self, allow_list: AllowList) -> None:
         self._allow_list = allow_list
         self._public, self._secret = zmq.curve_keypair()
 
     def listen(self, socket: Socket, door: str) -> None:
-        """It only connects."""
-        raise AssertionError("a stranger listens nowhere")
+        raise AssertionError("an unauthenticated client cannot listen")
 
     def call(self, socket: Socket, peer: Principal) -> None:
-        """See nodes.transport.curve.Security."""
+        """Configure a socket to connect to `peer` with the unknown key."""
         known = self._allow_list.newest(peer)
-        assert known is not None, f"{peer} has a key"
+        assert known is not None, f"{peer} has no allowed key"
         socket.set(zmq.CURVE_SERVERKEY, known.curve)
         socket.set(zmq.CURVE_PUBLICKEY, self._public)
         socket.set(zmq.CURVE_SECRETKEY, self._secret)
 
 
 Stranger, Knock = UnauthenticatedClient, Handshake
-"""The names that these had before."""
+"""Former names, kept for compatibility."""
 
 
 def knock(config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, context: Context) -> list[Handshake]:
-    """Try every door of one server, the witness and one faculty of a cluster with keys, all at once; take what comes
-    within PATIENCE_US."""
-    stranger = UnauthenticatedClient(AllowList(config.keys))
+    """Probe every listener of one server, one faculty and the witness with an unknown key.
+
+    All ports are probed in parallel, and replies are collected for PATIENCE_US. The cluster must use CURVE security.
+    """
+    client = UnauthenticatedClient(AllowList(config.keys))
     owner = principals.server(server.name)
-    tried: list[tuple[str, str, Callable[[Security], Socket], list[bytes]]] = [
+    probes: list[tuple[str, str, Callable[[Security], Socket], list[bytes]]] = [
         (PROGRAMS, faculty.http,
          lambda s: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), s),
          [wire.encode(_PROGRAM, Encoding.JSON)]),
@@ -83,17 +84,17 @@ def knock(config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, c
     ]  # fmt: skip
     with ExitStack() as stack:
         poller = zmq.Poller()
-        called: dict[Socket, tuple[str, str]] = {}
-        for door, http, connect, said in tried:
-            socket = connect(stranger)
+        probed: dict[Socket, tuple[str, str]] = {}
+        for listener, http, connect, frames in probes:
+            socket = connect(client)
             stack.callback(socket.close)
             poller.register(socket, zmq.POLLIN)
-            called[socket] = door, http
-            if said:
-                with suppress(zmq.Again):  # a socket without a connection takes nothing
-                    socket.send_multipart(said, zmq.NOBLOCK)
+            probed[socket] = listener, http
+            if frames:
+                with suppress(zmq.Again):  # a socket that is not connected refuses to send
+                    socket.send_multipart(frames, zmq.NOBLOCK)
         answered: set[Socket] = set()
         until_us = read_clock().boot_us + PATIENCE_US
         while read_clock().boot_us < until_us:
             answered |= {socket for socket, _ in poller.poll(POLL_MS)}
-        return [Handshake(door, http, socket in answered) for socket, (door, http) in called.items()]
+        return [Handshake(listener, http, socket in answered) for socket, (listener, http) in probed.items()]

@@ -1,7 +1,9 @@
-"""Load that never lets up: programs at the faculties and clients at the servers, each with its next transaction
-ready when one ends. None gives up: without a definite result, it asks the active server again with the same id.
+"""Generate continuous load from programs, which go through faculties, and from direct clients of the servers.
 
-It runs in a thread of its own; what it has learnt may be read at any time.
+Each client starts its next transaction when one finishes. Clients never give up: without a definite result, they retry
+on the active server with the same transaction id.
+
+The load runs in its own thread, and its results can be read at any time.
 """
 
 from __future__ import annotations
@@ -31,41 +33,41 @@ from nodes.transport.sockets import Context, Socket
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
 
 TERM_TRANSACTIONS: Final = 250
-"""Transactions begun in one term before the next is opened."""
+"""Number of transactions started in one term before the next term is opened."""
 
 TERMS_MAX: Final = 1_000
-"""Then the first term is used again, whatever is left of it: no more need be open at once."""
+"""Number of terms after which the first is reused, however full it is. This limits the number of open terms."""
 
 WINDOW: Final = 8
-"""Transactions that one client keeps under way at the servers."""
+"""Default number of transactions that a direct client keeps in flight."""
 
 FIRST_CLIENT_ID: Final = 10_001
-"""Clients at the servers are faculties of their own, from here on."""
+"""The first faculty id for direct clients, each of which acts as a separate faculty."""
 
 ACCEPT_SHARE: Final = 0.25
-"""Of the proposals made to such a client; it rejects the others, so that terms last."""
+"""Fraction of proposals that a direct client accepts. It rejects the rest, so that terms fill up slowly."""
 
 CLASSROOMS, LABS = 7, 2
-"""What a client at the servers asks for; programs ask for one classroom."""
+"""The rooms that a direct client requests. Programs request one classroom."""
 
 REPEAT_SHARE: Final = 0.02
-"""Of the results are asked for again: the second must be the first."""
+"""Fraction of finished requests that are repeated, to check that they return the same result."""
 
 PATIENCE_US: Final = 500_000
-"""After so long without an answer a client at the servers asks again."""
+"""How long a direct client waits for a reply before retrying."""
 
 PROGRAM_PATIENCE_US: Final = 2_000_000
-"""A program that hears nothing for so long asks again, on a new connection: the old one may have ended."""
+"""How long a program waits for a reply before retrying on a new connection, in case the old one was lost."""
 
 PAUSE_US: Final = 50_000
-"""A program that was told nothing definite asks again after so long."""
+"""How long a program waits before retrying after UNAVAILABLE or UNKNOWN."""
 
 LOOK_US: Final = 50_000
-"""Interval at which patience is looked at."""
+"""Interval between checks for timeouts."""
 
 
-class _Terms:
-    """Names of terms: a fresh one after so many transactions."""
+class _TermNames:
+    """Generate term names, moving to the next one every TERM_TRANSACTIONS transactions."""
 
     def __init__(self, prefix: str) -> None:
         self._prefix = prefix
@@ -77,7 +79,10 @@ class _Terms:
 
 
 class Pace:
-    """When a client's next transactions may begin. Rushed and looked at from different threads: one writes each."""
+    """Decide when clients may start their next transactions.
+
+    `rush` and `next_us` run in different threads. No lock is needed, because each field has a single writer.
+    """
 
     def __init__(self, journal: Journal, rest_us: int) -> None:
         self._journal = journal
@@ -85,16 +90,16 @@ class Pace:
         self._rushed_until_begun = 0
 
     def rush(self, count: int) -> None:
-        """No rest until so many further transactions have begun."""
+        """Skip all pauses until `count` more transactions have started."""
         self._rushed_until_begun = self._journal.begun + count
 
     def next_us(self, now: Instant) -> int:
-        """When a client that begins one now may begin the next (boot time)."""
+        """Return the boot time at which a client that starts a transaction now may start the next."""
         rests = self._journal.begun >= self._rushed_until_begun
         return now.boot_us + (self._rest_us if rests else 0)
 
 
-class _Client(Protocol):
+class _LoadClient(Protocol):
     wants_more: bool
 
     @property
@@ -103,24 +108,25 @@ class _Client(Protocol):
     def close(self) -> None: ...
 
 
-class _Shared(NamedTuple):
-    """What all clients of one load have in common."""
+class _LoadContext(NamedTuple):
+    """State shared by all clients of one load generator."""
 
     loop: Loop
     context: Context
     config: ClusterConfig
-    terms: _Terms
+    terms: _TermNames
     journal: Journal
     pace: Pace
-    drawn: random.Random
+    rng: random.Random
 
 
 class SustainedLoad:
-    """The clients of one load; a `Participant` of its loop. `start`, then `drain`, then `close`.
+    """A load generator with its own event loop and thread. Call `start`, then `drain`, then `close`.
 
-    programs   at each faculty, one transaction of each under way
-    clients    at the servers, `window` transactions of each under way; they follow the heartbeats
-    rest_ms    from when each of them fills its place or places to when it may do so again; `rush` goes without
+    programs   the number of programs per faculty, each with one transaction in flight
+    clients    the number of direct clients, each with `window` transactions in flight; they find the primary from its
+               heartbeats
+    rest_ms    the minimum interval between a client's refills of its in-flight transactions; `rush` suspends it
     """
 
     def __init__(
@@ -131,16 +137,16 @@ class SustainedLoad:
         self._context = sockets.context()
         self.journal = Journal()
         self._pace = Pace(self.journal, rest_ms * 1_000)
-        shared = _Shared(
-            self._loop, self._context, config, _Terms(f"load-{seed}"), self.journal, self._pace, random.Random(seed)
+        shared = _LoadContext(
+            self._loop, self._context, config, _TermNames(f"load-{seed}"), self.journal, self._pace, random.Random(seed)
         )
-        self._clients: list[_Client] = [
-            _Program(shared, faculty, f"{faculty.name} {number}", list(Encoding)[number % 2])
+        self._clients: list[_LoadClient] = [
+            _LoadProgram(shared, faculty, f"{faculty.name} {number}", list(Encoding)[number % 2])
             for faculty in config.faculties
             for number in range(programs)
         ]
         self._clients += [
-            _ServerClient(shared, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
+            _DirectClient(shared, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
             for number in range(clients)
         ]
         self._failure: Exception | None = None
@@ -148,29 +154,29 @@ class SustainedLoad:
 
     @property
     def in_flight(self) -> int:
-        """Transactions without a result."""
+        """The number of transactions that have no result yet."""
         return sum(client.in_flight for client in self._clients)
 
     @property
     def failure(self) -> Exception | None:
-        """What ended the load, if anything did."""
+        """The exception that stopped the load thread, if any."""
         return self._failure
 
     def start(self) -> None:
-        """Begin."""
+        """Start the load thread."""
         self._thread.start()
 
     def rush(self, count: int) -> None:
-        """No client rests until so many further transactions have begun. 0: all rest again from now on."""
+        """Skip all pauses until `count` more transactions have started. A count of 0 restores the pauses."""
         self._pace.rush(count)
 
     def drain(self) -> None:
-        """Begin no further transaction; those under way go on until they have their results."""
+        """Stop starting transactions. Those in flight continue until they have results."""
         for client in self._clients:
             client.wants_more = False
 
     def close(self) -> None:
-        """End the thread and give all sockets back."""
+        """Stop the thread and close all sockets."""
         self._loop.stop()
         self._thread.join()
         for client in self._clients:
@@ -179,49 +185,47 @@ class SustainedLoad:
         self._context.term()
 
     def deadline(self) -> int | None:
-        """See Participant."""
         return read_clock().boot_us + LOOK_US
 
     def on_turn(self, now: Instant) -> None:
-        """See Participant."""
         for client in self._clients:
             client.on_turn(now)
 
     def _run(self) -> None:
         try:
             self._loop.run(self)
-        except Exception as error:  # noqa: BLE001 - raised again where the load is waited for
+        except Exception as error:  # noqa: BLE001 - re-raised by the code that waits for the load
             self._failure = error
 
 
-class _Program:
-    """A program at its faculty: a REQ socket, one transaction after the other."""
+class _LoadProgram:
+    """A program that sends transactions to its faculty one at a time, over a REQ socket."""
 
-    def __init__(self, shared: _Shared, faculty: FacultyConfig, name: str, encoding: Encoding) -> None:
+    def __init__(self, shared: _LoadContext, faculty: FacultyConfig, name: str, encoding: Encoding) -> None:
         self._shared = shared
         self._faculty = faculty
         self._name = name
         self._encoding = encoding
-        self._asked: ProgramRequest | None = None
+        self._request: ProgramRequest | None = None
         self._began_us = 0
         self._first: Res | None = None
         self._security = security_of(shared.config, principals.program(faculty.id))
         self._socket: Socket | None = None
-        self._again_us = self._next_us = 0
+        self._retry_us = self._next_us = 0
         self.wants_more = True
 
     @property
     def in_flight(self) -> int:
-        return int(self._asked is not None)
+        return int(self._request is not None)
 
     def on_turn(self, now: Instant) -> None:
-        if self._asked is None and self.wants_more and now.boot_us >= self._next_us:
-            self._asked = ProgramRequest(self._name, 1, 0, self._shared.terms.current(), str(uuid4()))
-            self._began_us, self._again_us = now.boot_us, 0
+        if self._request is None and self.wants_more and now.boot_us >= self._next_us:
+            self._request = ProgramRequest(self._name, 1, 0, self._shared.terms.current(), str(uuid4()))
+            self._began_us, self._retry_us = now.boot_us, 0
             self._shared.journal.begun += 1
             self._next_us = self._shared.pace.next_us(now)
-        if self._asked is not None and now.boot_us >= self._again_us:
-            self._ask(self._asked, now)
+        if self._request is not None and now.boot_us >= self._retry_us:
+            self._send(self._request, now)
 
     def close(self) -> None:
         if self._socket is not None:
@@ -229,9 +233,9 @@ class _Program:
             self._socket.close()
             self._socket = None
 
-    def _ask(self, asked: ProgramRequest, now: Instant) -> None:
-        """On a fresh socket if the last one still owes an answer."""
-        self._again_us = now.boot_us + PROGRAM_PATIENCE_US
+    def _send(self, request: ProgramRequest, now: Instant) -> None:
+        """Send the request, on a new socket if the previous one is still waiting for a reply."""
+        self._retry_us = now.boot_us + PROGRAM_PATIENCE_US
         if self._socket is None or not self._socket.poll(0, zmq.POLLOUT):
             self.close()
             faculty = principals.faculty(self._faculty.id)
@@ -239,7 +243,7 @@ class _Program:
                 self._shared.context, self._faculty.endpoint, faculty, self._security
             )
             self._shared.loop.register(self._socket, self._on_ready)
-        self._socket.send(wire.encode(asked, self._encoding), zmq.NOBLOCK)
+        self._socket.send(wire.encode(request, self._encoding), zmq.NOBLOCK)
 
     def _on_ready(self, now: Instant) -> None:
         assert self._socket is not None
@@ -248,25 +252,25 @@ class _Program:
         except zmq.Again:
             return
         for message in wire.decode_answers(payload).messages:
-            asked = self._asked
-            if asked is not None and isinstance(message, Res) and message.transaction_id == asked.transaction_id:
-                self._take(message, now)
+            request = self._request
+            if request is not None and isinstance(message, Res) and message.transaction_id == request.transaction_id:
+                self._handle_reply(message, now)
 
-    def _take(self, res: Res, now: Instant) -> None:
+    def _handle_reply(self, res: Res, now: Instant) -> None:
         if res.status in (UNAVAILABLE, UNKNOWN):
-            self._again_us = now.boot_us + PAUSE_US
+            self._retry_us = now.boot_us + PAUSE_US
         elif self._first is None:
             self._shared.journal.saw(self._faculty.id, res, self._began_us)
-            self._first, self._again_us = res, now.boot_us
-            if self._shared.drawn.random() >= REPEAT_SHARE:
-                self._asked = self._first = None
+            self._first, self._retry_us = res, now.boot_us
+            if self._shared.rng.random() >= REPEAT_SHARE:
+                self._request = self._first = None
         else:
             self._shared.journal.saw_again(self._faculty.id, self._first, res)
-            self._asked = self._first = None
+            self._request = self._first = None
 
 
 @dataclass(slots=True)
-class _UnderWay:
+class _LoadTransaction:
     reserve: Reserve
     began_us: int
     answer: Answer | None = None
@@ -274,17 +278,17 @@ class _UnderWay:
     sent_us: int = 0
 
 
-class _ServerClient:
-    """A client at the servers: a DEALER to each, arrays of messages to the one that says it is active."""
+class _DirectClient:
+    """A direct client with a DEALER per server. It sends arrays of messages to the active server."""
 
     def __init__(
-        self, shared: _Shared, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int
+        self, shared: _LoadContext, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int
     ) -> None:
         self._shared = shared
         self._window = window
         self._faculty_id = faculty_id
         self._encoding = encoding
-        self._under_way: dict[str, _UnderWay] = {}
+        self._transactions: dict[str, _LoadTransaction] = {}
         self._dealers: dict[str, Socket] = {}
         self._beats: list[Socket] = []
         self._active, self._epoch = config.preferred, 0
@@ -302,27 +306,27 @@ class _ServerClient:
 
     @property
     def in_flight(self) -> int:
-        return len(self._under_way)
+        return len(self._transactions)
 
     def on_turn(self, now: Instant) -> None:
         if self.wants_more and now.boot_us >= self._next_us:
             self._fill(now)
-        due = [one for one in self._under_way.values() if now.boot_us - one.sent_us >= PATIENCE_US]
+        due = [tx for tx in self._transactions.values() if now.boot_us - tx.sent_us >= PATIENCE_US]
         if not due:
             return
-        messages = [wire.encode(one.answer or one.reserve, self._encoding) for one in due]
-        with contextlib.suppress(zmq.Again):  # no server is there: asked again at the next look
+        messages = [wire.encode(tx.answer or tx.reserve, self._encoding) for tx in due]
+        with contextlib.suppress(zmq.Again):  # not connected; retry in the next iteration
             for payload in join(messages, self._encoding):
                 self._dealers[self._active].send_multipart((b"", payload), zmq.NOBLOCK)
-            for one in due:
-                one.sent_us = now.boot_us
+            for tx in due:
+                tx.sent_us = now.boot_us
 
     def _fill(self, now: Instant) -> None:
-        while len(self._under_way) < self._window:
+        while len(self._transactions) < self._window:
             reserve = Reserve(
                 str(uuid4()), self._faculty_id, "Load", 1, "Load", self._shared.terms.current(), CLASSROOMS, LABS
             )
-            self._under_way[reserve.transaction_id] = _UnderWay(reserve, now.boot_us)
+            self._transactions[reserve.transaction_id] = _LoadTransaction(reserve, now.boot_us)
             self._shared.journal.begun += 1
         self._next_us = self._shared.pace.next_us(now)
 
@@ -339,27 +343,27 @@ class _ServerClient:
             self._epoch = beat.epoch
             if beat.node != self._active:
                 self._active = beat.node
-                for one in self._under_way.values():
-                    one.sent_us = 0
+                for tx in self._transactions.values():
+                    tx.sent_us = 0
 
     def _on_ready(self, dealer: Socket, now: Instant) -> None:
         for frames in drain(dealer):
             for message in wire.decode_answers(frames[-1]).messages:
-                if isinstance(message, Proposal | Res) and message.transaction_id in self._under_way:
-                    self._take(self._under_way[message.transaction_id], message, now)
+                if isinstance(message, Proposal | Res) and message.transaction_id in self._transactions:
+                    self._handle_reply(self._transactions[message.transaction_id], message, now)
 
-    def _take(self, one: _UnderWay, message: Proposal | Res, now: Instant) -> None:
+    def _handle_reply(self, tx: _LoadTransaction, message: Proposal | Res, now: Instant) -> None:
         if isinstance(message, Proposal):
-            if one.answer is None:
-                accept = self._shared.drawn.random() < ACCEPT_SHARE
-                one.answer, one.sent_us = Answer(message.transaction_id, self._faculty_id, accept), 0
+            if tx.answer is None:
+                accept = self._shared.rng.random() < ACCEPT_SHARE
+                tx.answer, tx.sent_us = Answer(message.transaction_id, self._faculty_id, accept), 0
         elif message.status == UNAVAILABLE:
-            return  # asked again when patience ends, or of the next active server at once
-        elif one.first is None:
-            self._shared.journal.saw(self._faculty_id, message, one.began_us)
-            one.first, one.sent_us = message, 0
-            if self._shared.drawn.random() >= REPEAT_SHARE:
-                del self._under_way[message.transaction_id]
+            return  # retried after PATIENCE_US, or as soon as another server becomes active
+        elif tx.first is None:
+            self._shared.journal.saw(self._faculty_id, message, tx.began_us)
+            tx.first, tx.sent_us = message, 0
+            if self._shared.rng.random() >= REPEAT_SHARE:
+                del self._transactions[message.transaction_id]
         else:
-            self._shared.journal.saw_again(self._faculty_id, one.first, message)
-            del self._under_way[message.transaction_id]
+            self._shared.journal.saw_again(self._faculty_id, tx.first, message)
+            del self._transactions[message.transaction_id]

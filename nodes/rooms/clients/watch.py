@@ -1,8 +1,8 @@
-"""Finds out, on the client's side, whether a server allows its key.
+"""Detect, on the client side, that a server has rejected the client's key.
 
-A server does not tell a client that its key is not allowed (nodes.transport.authenticator). The connection ends, at
-once or when the time for the handshake is over. But libzmq and the kernel show that the server has proven its own key,
-and then ended the connection. If that happens twice, the key is not allowed, and no request has arrived.
+A server does not report a rejected key (nodes.transport.authenticator). It closes the connection, either immediately or
+at the handshake timeout. But libzmq's events and the kernel's byte count show that the server proved its own identity
+and then disconnected. If that happens twice, the key was rejected and no request was delivered.
 """
 
 from __future__ import annotations
@@ -22,79 +22,87 @@ from nodes.transport.sockets import Socket, event_of
 from projections.rooms.commands import UNAVAILABLE
 
 WELCOMED_BYTES: Final = 64 + 2 + 168
-"""A greeting and CURVE's WELCOME (RFC 23 and 26), which only the owner of the called key can make."""
+"""Size of the ZMTP greeting plus CURVE's WELCOME (RFC 23 and 26), which only the expected server can produce."""
 
 REFUSALS: Final = 2
 REFUSED_US: Final = 2 * CHECK_US
-"""A key counts as refused after so many connections and so long a time. A server needs some time to learn that a key
-was allowed."""
+"""A key counts as rejected only after REFUSALS failed connections and this much time.
+
+The delay gives a server time to notice a newly allowed key.
+"""
 
 NOT_REACHED: Final = "NOT_REACHED"
-"""Code of UNAVAILABLE that the client itself makes: it was never connected to any of the called addresses."""
+"""Error code of a client-generated UNAVAILABLE result: none of the addresses could be reached."""
 
 
 def not_reached(transaction_id: str, called: Sequence[str]) -> Res:
-    """The result with that code. `called` names the peers and their addresses."""
-    what = f"no connection to {' or '.join(called)} ever stood"
-    sentence = f"{what}: nothing runs or answers there, or its key is another one than here; nothing was asked"
+    """Return a NOT_REACHED result. `called` describes each peer that was tried, with its address."""
+    sentence = (
+        f"could not connect to {' or '.join(called)}; check that it is running and that its key matches; "
+        "the request was not sent"
+    )
     return Res(transaction_id, UNAVAILABLE, NOT_REACHED, sentence)
 
 
 class Watch:
-    """Watches the connections of one socket, one after the other. It copies each descriptor, to read it after libzmq
-    has closed its own."""
+    """Monitor the successive connections of one client socket to detect a rejected key.
+
+    Each connection's descriptor is duplicated, so that it can still be inspected after libzmq has closed its own copy.
+    """
 
     def __init__(self, events: Socket) -> None:
         self._events = events
         self._own_fd: int | None = None
-        self._is_told_all = False
+        self._monitor_stopped = False
         self._refusals = 0
         self.was_let_in = False
         self.was_there = False
-        """Whether a process listened: a connection was accepted, if only by the kernel of the other machine."""
+        """Whether a process was listening: a TCP connection was accepted, if only by the remote kernel."""
         self.was_cut_off = False
-        """Whether a connection ended on which a question may have arrived: its answer will not come."""
+        """Whether an authenticated connection was lost. The request may have been delivered, but no reply will come."""
 
     @property
     def is_refused(self) -> bool:
-        """Whether the key counts as refused."""
+        """Whether the server has rejected the key and never accepted it."""
         return self._refusals >= REFUSALS and not self.was_let_in
 
     def read_connection_events(self) -> None:
-        """Read what libzmq reports of the connections."""
+        """Process pending monitor events."""
         for frames in drain(self._events):
             event, value = event_of(frames)
             if event == zmq.EVENT_CONNECTED:
                 self.was_there = True
-                self._hold(value)
+                self._duplicate_fd(value)
             elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self.was_let_in = True
             elif event == zmq.EVENT_HANDSHAKE_FAILED_AUTH:
-                self._refusals = REFUSALS  # it says so, and libzmq does not come again
+                self._refusals = REFUSALS  # an explicit rejection, after which libzmq does not reconnect
             elif event == zmq.EVENT_DISCONNECTED:
                 self._refusals += self._was_welcomed()
                 self.was_cut_off = self.was_let_in
-                self._let_go()
+                self._close_fd()
             else:
-                self._is_told_all = True
+                self._monitor_stopped = True
 
     take_told = read_connection_events
 
     def close(self) -> None:
-        """Call this after the socket was closed. The last events are read first, because the key may have been accepted
-        at the last moment. libzmq would wait for ever to report an event that is not read."""
-        while not self._is_told_all:
+        """Process the remaining events and close the monitor. Call this after closing the monitored socket.
+
+        The key may have been accepted at the last moment, and libzmq blocks forever on an event that is never read.
+        """
+        while not self._monitor_stopped:
             self._events.poll()
             self.read_connection_events()
-        self._let_go()
+        self._close_fd()
         self._events.close()
 
-    def _hold(self, fd: int) -> None:
-        self._let_go()
-        with suppress(OSError):  # it has ended already, or no more files can be opened
+    def _duplicate_fd(self, fd: int) -> None:
+        self._close_fd()
+        with suppress(OSError):  # already closed, or out of file descriptors
             self._own_fd = os.dup(fd)
 
-    def _let_go(self) -> None:
+    def _close_fd(self) -> None:
         if self._own_fd is not None:
             os.close(self._own_fd)
             self._own_fd = None

@@ -225,7 +225,8 @@ def test_a_key_that_no_server_lets_in_is_known_to_have_asked_nothing_long_before
     assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_LET_IN)
     assert reply.answer.reason == (
-        f"server:a at {endpoints['a']} and server:b at {endpoints['b']} do not let this key in; nothing was asked"
+        f"server:a at {endpoints['a']} and server:b at {endpoints['b']} rejected this client's key; "
+        "the request was not sent"
     )
     assert reply.elapsed_us < LONG_US - 2 * ROUND_US, "nobody waited for the end"
 
@@ -251,7 +252,7 @@ def test_if_the_server_that_lets_the_key_in_does_not_lead_who_refused_it_is_said
         assert there["b"].asked
     assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_LET_IN)
-    assert reply.answer.reason == f"server:a at {there['a'].endpoint} does not let this key in; nothing was done"
+    assert reply.answer.reason == f"server:a at {there['a'].endpoint} rejected this client's key; nothing was changed"
 
 
 @pytest.mark.usefixtures("quick")
