@@ -65,14 +65,14 @@ def _where_others_may_write(place: str, keys: Path, own: Principal) -> None:
 
 
 FAULTS: dict[str, tuple[Callable[[Path, Principal], None], str]] = {
-    "open to others": (_open_to_others, "is open to others"),
-    "in an open directory": (_in_an_open_directory, "is open to others"),
+    "open to others": (_open_to_others, "is accessible to other users"),
+    "in an open directory": (_in_an_open_directory, "is accessible to other users"),
     "missing": (_missing, "is missing"),
     "another's": (_anothers, "holds the keys of server:b, not of"),
-    "malformed": (_cut_short, "is no file of keys"),
-    "among keys that others may write": (partial(_where_others_may_write, "."), "can be written by others"),
-    "beside a list that others may write": (partial(_where_others_may_write, "allowed"), "can be written by others"),
-    "below a directory that others may write": (partial(_where_others_may_write, ".."), "can be written by others"),
+    "malformed": (_cut_short, "is not a valid key file"),
+    "among keys that others may write": (partial(_where_others_may_write, "."), "is writable by other users"),
+    "beside a list that others may write": (partial(_where_others_may_write, "allowed"), "is writable by other users"),
+    "below a directory that others may write": (partial(_where_others_may_write, ".."), "is writable by other users"),
 }
 
 

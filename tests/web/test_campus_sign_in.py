@@ -197,7 +197,7 @@ def test_people_speak_as_the_configuration_says_and_others_only_read(directory: 
 
 @pytest.mark.parametrize(("web", "why"), [
     ('socket = "127.0.0.1:80"', "web.socket: must be the path of a Unix socket"),
-    ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is no principal"),
+    ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is not a principal"),
 ])  # fmt: skip
 def test_what_cannot_be_meant_is_refused_at_the_start(tmp_path: Path, web: str, why: str) -> None:
     (tmp_path / "aulario.toml").write_text(f"base_port = {free_base_port()}\n[web]\n{web}\n")

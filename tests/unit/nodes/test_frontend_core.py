@@ -284,7 +284,7 @@ def test_cp11_a_faculty_speaks_for_no_other(door: Door, pattern: str, message: R
     door.work()
     [(_, [res])] = door.hear()
     assert (res.status, res.code) == ("INVALID", "FORBIDDEN")
-    assert door.forbidden == [(b"r", "the key of faculty 4 does not speak for faculty 3")]
+    assert door.forbidden == [(b"r", "the key of faculty 4 may not act for faculty 3")]
     assert door.servers.replica("a").node.chain.head == before
 
 

@@ -304,7 +304,7 @@ def test_of_two_wrong_fields_the_first_is_named(write: Any) -> None:
 @both
 @pytest.mark.parametrize(
     ("note", "sentence"),
-    [("x" * 70_000, "bytes exceed the bound"), ([[]] * 5_000, "values in one")],
+    [("x" * 70_000, "bytes exceed the limit"), ([[]] * 5_000, "values in one")],
     ids=["too long", "too many nodes"],
 )
 def test_what_breaks_a_structural_limit_is_answered_if_its_id_can_be_read(write: Any, note: Any, sentence: str) -> None:

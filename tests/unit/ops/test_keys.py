@@ -159,8 +159,8 @@ def test_a_damaged_secret_is_mended_by_the_command_that_is_named(cluster: Path) 
     old = fingerprint_of(cluster)
     (cluster / "keys/secret/program-1-all.toml").write_text("")
     (problem,) = [str(row["problem"]) for row in rows(cluster) if row["problem"]]
-    assert problem.endswith("program-1-all.toml is no file of keys: it must have created, curve_public, curve_secret, "
-                            "principal and nothing else; restore it, or make new keys: "
+    assert problem.endswith("program-1-all.toml is not a valid key file: it must have created, curve_public, "
+                            "curve_secret, principal and nothing else; restore it, or create new keys: "
                             "aulario keys rotate 'program:1/*'")  # fmt: skip
     assert f"revoked: program:1/* {old}" in keys(cluster, *shlex.split(problem.rpartition("aulario keys ")[2]))
     assert all(row["problem"] is None for row in rows(cluster))
@@ -169,7 +169,7 @@ def test_a_damaged_secret_is_mended_by_the_command_that_is_named(cluster: Path) 
 def test_where_others_could_change_keys_nothing_is_done_and_list_says_so(cluster: Path) -> None:
     directory = cluster / "keys"
     directory.chmod(0o770)
-    sentence = f"{directory} can be written by others than its owner: see that nobody else is let in, then chmod go-w"
+    sentence = f"{directory} is writable by other users; check the allow-list for unknown keys, then run chmod go-w"
     commands: tuple[tuple[str | Path, ...], ...] = (
         ("new", "operator:ana"), ("rotate", "server:a"), ("revoke", "server:a"),
         ("allow", next((directory / "allowed").glob("server-a.*"))),
@@ -222,7 +222,7 @@ def test_nobody_is_revoked_where_nothing_is_and_nothing_is_made(cluster: Path) -
     assert not (cluster / "keys").exists()
     assert rows(cluster) == [
         {"principal": None, "fingerprint": None, "created": None, "allowed": False, "secret": False, "file": None,
-         "problem": f"{cluster}/keys/allowed is missing: nobody is let in"}
+         "problem": f"{cluster}/keys/allowed is missing; no keys are allowed"}
     ]  # fmt: skip
 
 
@@ -242,22 +242,26 @@ def test_what_is_wrong_is_listed(cluster: Path) -> None:
     (superseded,) = [problem for fingerprint, problem in told if fingerprint == old.public.fingerprint]
     assert superseded.startswith("peers expect the newer key ")
     sentences = " ".join(problem for _, problem in told)
-    for part in ("server-b.toml is open to others", "witness.toml is no file of keys", "pipe: there is no such file"):
+    for part in (
+        "server-b.toml is accessible to other users", "witness.toml is not a valid key file", "pipe: no such file"
+    ):
         assert part in sentences
 
 
 def test_what_cannot_be_done_is_refused_in_one_sentence(cluster: Path) -> None:
     path = cluster / "keys/secret/server-a.toml"
-    assert refused(cluster, 1, "new", "server:a") == f"Error: server:a has keys in {path} already: rotate them\n"
-    assert refused(cluster, 2, "new", "server:").splitlines()[-1] == (
-        "Error: Invalid value for 'PRINCIPAL': 'server:' is no principal: server:NAME is expected"
+    assert refused(cluster, 1, "new", "server:a") == (
+        f"Error: server:a already has keys in {path}; use `aulario keys rotate` to replace them\n"
     )
-    missing = f"Error: {cluster}/keys/secret/server-c.toml is missing: "
+    assert refused(cluster, 2, "new", "server:").splitlines()[-1] == (
+        "Error: Invalid value for 'PRINCIPAL': 'server:' is not a principal: expected server:NAME"
+    )
+    missing = f"Error: {cluster}/keys/secret/server-c.toml is missing; "
     assert refused(cluster, 1, "rotate", "server:c").startswith(missing)
     assert refused(cluster, 2, "allow", cluster / "none").splitlines()[-1] == (
         f"Error: Invalid value for 'FILE': File '{cluster}/none' does not exist."
     )
-    assert "holds a secret key" in refused(cluster, 1, "allow", path)
+    assert "contains a secret key" in refused(cluster, 1, "allow", path)
     assert refused(cluster / "none", 2, "list") == (
         f"Error: there is no cluster in {cluster}/none: aulario.toml is missing\n"
     )
@@ -266,7 +270,7 @@ def test_what_cannot_be_done_is_refused_in_one_sentence(cluster: Path) -> None:
     other = cluster / "other.toml"
     other.write_text(public.read_text().replace("server:a", "server:b"))
     said = refused(cluster, 1, "allow", other)
-    assert said.endswith("is let in as server:a: it cannot be server:b as well\n")
+    assert said.endswith("for server:b: it already belongs to server:a\n")
     assert listed(cluster)["server:a"]["allowed"] is True
 
 

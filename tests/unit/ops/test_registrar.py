@@ -226,7 +226,7 @@ def test_which_log_was_read_and_how_far_it_goes_is_said(own: Path) -> None:
         (("release", "t1", "--faculty", 1, "--reason", "x", "--as", "auditor:local"), "servers take requests from"),
         (("term", "close", ""), "TERM must be text of 1 to 200 characters"),
         (("term", "close", "x" * 201), "TERM must be text of 1 to 200 characters"),
-        (("term", "close", "2025-2", "--as", "somebody"), "is no principal"),
+        (("term", "close", "2025-2", "--as", "somebody"), "is not a principal"),
     ],
 )
 def test_what_no_server_would_take_is_wrong_usage(cluster: Path, arguments: tuple[str, ...], sentence: str) -> None:
@@ -284,7 +284,7 @@ def test_where_no_server_runs_nothing_was_asked(cluster: Path) -> None:
     release = ("release", "t3", "--faculty", 1, "--reason", "it's over", "--dir", cluster)
     done = aulario(*release, environ=IMPATIENT)
     assert (done.returncode, done.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
-    assert "nothing was asked" in done.stdout
+    assert "the request was not sent" in done.stdout
     assert f"aulario keys list --dir {cluster}" in done.stdout
     done = aulario(*release, "-o", "json", environ=IMPATIENT)
     [told] = json_lines(done.stdout)
