@@ -1,1 +1,1 @@
-"""The rooms application in a server process: requests of clients, workers and metrics."""
+"""Server process of the rooms application: client request handling, worker pool and metrics."""

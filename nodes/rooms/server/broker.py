@@ -1,8 +1,8 @@
-"""The load-balancing broker of the request-reply pattern (A5): a ready queue of worker processes.
+"""Load-balancing broker for the request-reply pattern (A5).
 
-A worker that is free announces itself; the one that has been idle longest gets the next job. Small jobs go first, and
-large ones leave a worker to them. A job that a worker took with it when it died goes to the next one; the processes are
-started again.
+The broker keeps a queue of idle worker processes and gives the next job to the one that has been idle longest. Small
+jobs have priority, and large jobs leave one worker free for them. If a worker dies, it is restarted and its jobs are
+retried on other workers.
 """
 
 from __future__ import annotations
@@ -30,27 +30,31 @@ from nodes.transport import sockets
 from nodes.transport.payload import SMALL_BYTES
 
 JOBS_MAX: Final = 10_000
-"""Jobs that wait for a worker or are with one. More requests wait in the queues of their senders."""
+"""Maximum number of queued and running jobs. Further requests stay in the per-client queues."""
 
 WAITING_BYTES_MAX: Final = 64 << 10
-"""Of small jobs, and of large ones, that wait for a worker. That is a few milliseconds of work. More
-waits in the queues of the senders, which take turns."""
+"""Maximum total size of each job queue (small and large), which is a few milliseconds of work.
+
+Further requests stay in the per-client queues, which are served fairly.
+"""
 
 TOGETHER_MAX: Final = 32
-"""Small jobs that a worker gets at one time, because a message costs more than a small job. After a worker has died,
-each of its jobs goes to another worker alone."""
+"""Maximum number of small jobs sent to a worker in one message.
+
+Jobs are batched because sending a message costs more than running a small job. Retried jobs are sent one at a time.
+"""
 
 ATTEMPTS_MAX: Final = 3
-"""A job is dropped after this many workers have died with it."""
+"""A job is dropped after this many workers have died while running it."""
 
 JOB_LIMIT_US: Final = 2_000_000
-"""A worker that takes longer for a job is killed."""
+"""A worker that spends longer than this on a job is killed."""
 
 RESPAWN_US: Final = 200_000
-"""Least time between two starts in one worker's place."""
+"""Minimum interval between two process starts in the same pool slot."""
 
 IPC_PATH_MAX: Final = 100
-"""A Unix socket's path may not be longer."""
+"""Maximum length of a Unix socket path."""
 
 BROKER_WHYS: Final = ("job dropped", "worker died", "worker stuck", "late result")
 
@@ -59,7 +63,7 @@ Done = Callable[..., None]
 
 @dataclass(slots=True)
 class Job:
-    """`done(*result)` is called with what the worker answers, in this process's loop."""
+    """A serialized job. The broker's event loop calls `done(*result, now)` with the worker's result."""
 
     request: bytes
     done: Done
@@ -67,13 +71,13 @@ class Job:
 
     @property
     def is_large(self) -> bool:
-        """Whether small jobs should not wait for it."""
+        """Whether the job belongs in the low-priority queue, so that it does not delay small jobs."""
         return len(self.request) > SMALL_BYTES
 
 
 @dataclass(slots=True)
 class Queue:
-    """Jobs that wait, by their numbers, and the bytes of their requests."""
+    """Ids of waiting jobs, and the total size of their requests."""
 
     jobs: deque[int] = field(default_factory=deque)
     bytes: int = 0
@@ -81,17 +85,17 @@ class Queue:
 
 @dataclass(slots=True)
 class Process:
-    """One place in the pool."""
+    """A slot in the worker pool, and the process that currently fills it."""
 
     started_us: int
     popen: subprocess.Popen[bytes] | None = None
     end: int = -1
-    """A pipe that only the process holds open: the loop notices when it ends."""
+    """Read end of a pipe that only the worker holds open; it becomes readable when the worker exits."""
 
 
 @dataclass(slots=True)
 class Busy:
-    """A worker at work."""
+    """The jobs that a worker is running, and when they were dispatched."""
 
     job_ids: list[int]
     since_us: int
@@ -99,7 +103,7 @@ class Busy:
 
 
 class Broker:
-    """Owns the pool. Call `tick` at the latest at `next_check_us`."""
+    """Run a pool of worker processes and distribute jobs to them. Call `tick` no later than `next_check_us`."""
 
     def __init__(self, size: int, directory: Path, loop: Loop, context: sockets.Context) -> None:
         self._loop = loop
@@ -111,7 +115,7 @@ class Broker:
         path.unlink(missing_ok=True)
         self._endpoint = f"ipc://{path}"
         self._router = sockets.worker_router(context, self._endpoint)
-        path.chmod(0o600)  # whatever the umask is: a process that may write to it could pose as a worker
+        path.chmod(0o600)  # regardless of umask: any process with write access could pose as a worker
         loop.register(self._router, self._on_ready)
         self.ignored: Counter[str] = Counter(dict.fromkeys(BROKER_WHYS, 0))
         self._jobs: dict[int, Job] = {}
@@ -121,27 +125,30 @@ class Broker:
         self._busy: dict[bytes, Busy] = {}
         self._pool = [Process(-RESPAWN_US) for _ in range(size)]
         self.next_check_us = 0
-        """Boot time of the next look at the pool."""
+        """Boot time of the next health check of the pool."""
 
     @property
     def pids(self) -> list[int]:
-        """Process ids of the workers that run."""
+        """Process ids of the running workers."""
         return [process.popen.pid for process in self._pool if process.popen is not None]
 
     def is_full(self, size_bytes: int) -> bool:
-        """True if no further request of that size should be taken at this moment."""
+        """Return True if the broker cannot currently accept another request of this size."""
         queue = self._large if size_bytes > SMALL_BYTES else self._small
         return len(self._jobs) >= JOBS_MAX or queue.bytes >= WAITING_BYTES_MAX
 
     def decode(self, payload: bytes, done: Done) -> None:
-        """Have a request decoded and checked: `done(encoding, is_array, tagged messages)`."""
-        self._take(lambda job_id: (DECODE, job_id, payload), done)
+        """Queue a job that decodes and validates a request.
+
+        Calls `done(encoding, is_array, tagged_messages, now)` when it finishes.
+        """
+        self._enqueue(lambda job_id: (DECODE, job_id, payload), done)
 
     def encode(self, encoding: str, answers: list[tuple[Any, ...]], done: Done) -> None:
-        """Have answers encoded: `done(payload)`."""
-        self._take(lambda job_id: (ENCODE, job_id, encoding, answers), done)
+        """Queue a job that encodes replies. Calls `done(payload, now)` when it finishes."""
+        self._enqueue(lambda job_id: (ENCODE, job_id, encoding, answers), done)
 
-    def _take(self, request: Callable[[int], tuple[Any, ...]], done: Done) -> None:
+    def _enqueue(self, request: Callable[[int], tuple[Any, ...]], done: Done) -> None:
         self._next_job += 1
         job = self._jobs[self._next_job] = Job(pack(request(self._next_job)), done)
         queue = self._queue_of(job)
@@ -152,14 +159,14 @@ class Broker:
         return self._large if job.is_large else self._small
 
     def _next_queue(self) -> Queue | None:
-        """The queue that has the next turn. One of several workers is left to small jobs."""
+        """Return the queue to serve next, if any. A pool of several workers keeps one free for small jobs."""
         if self._small.jobs:
             return self._small
         large = sum(self._jobs[busy.job_ids[0]].is_large for busy in self._busy.values())
         return self._large if self._large.jobs and large < max(len(self._pool) - 1, 1) else None
 
     def dispatch(self, now_us: int) -> None:
-        """Give waiting jobs to waiting workers, the longest idle first."""
+        """Send queued jobs to idle workers, starting with the worker that has been idle longest."""
         while self._ready and (queue := self._next_queue()) is not None:
             route, pid = self._ready.popitem(last=False)
             job_ids = [queue.jobs.popleft()]
@@ -172,13 +179,13 @@ class Broker:
             except zmq.ZMQError as error:
                 if error.errno not in (zmq.EHOSTUNREACH, zmq.EAGAIN):
                     raise
-                queue.jobs.extendleft(reversed(job_ids))  # that worker is gone; its process will be missed, too
+                queue.jobs.extendleft(reversed(job_ids))  # the worker is gone; _on_death will replace it
                 continue
             queue.bytes -= sum(map(len, requests))
             self._busy[route] = Busy(job_ids, now_us, pid)
 
     def tick(self, now: Instant) -> None:
-        """Replace missing workers, end those that hang, and give out waiting jobs."""
+        """Restart dead workers, kill stuck ones and dispatch queued jobs."""
         if now.boot_us >= self.next_check_us:
             self.next_check_us = now.boot_us + RESPAWN_US
             for process in self._pool:
@@ -191,7 +198,7 @@ class Broker:
             self.dispatch(now.boot_us)
 
     def close(self) -> None:
-        """End the workers and give everything back."""
+        """Terminate the workers, close the socket and remove its temporary directory."""
         running = [process for process in self._pool if process.popen is not None]
         for process in running:
             assert process.popen is not None
@@ -221,7 +228,7 @@ class Broker:
         self._loop.register(process.end, partial(self._on_death, process))
 
     def _on_death(self, process: Process, now: Instant) -> None:
-        """A worker has died: give its jobs to others, and start a new one."""
+        """Requeue the jobs of a dead worker and schedule its restart."""
         assert process.popen is not None
         pid, status = process.popen.pid, process.popen.wait()
         self._loop.unregister(process.end)
@@ -229,15 +236,15 @@ class Broker:
         process.popen, process.end = None, -1
         self.next_check_us = min(self.next_check_us, max(now.boot_us, process.started_us + RESPAWN_US))
         self.ignored["worker died"] += 1
-        logger().warning("a worker died and is replaced", pid=pid, status=status)
-        self._ready = OrderedDict((route, one) for route, one in self._ready.items() if one != pid)
+        logger().warning("worker died; starting a replacement", pid=pid, status=status)
+        self._ready = OrderedDict((route, idle_pid) for route, idle_pid in self._ready.items() if idle_pid != pid)
         for route, busy in list(self._busy.items()):
             if busy.pid == pid:
                 del self._busy[route]
                 for job_id in reversed(busy.job_ids):
-                    self._again(job_id)
+                    self._retry_or_drop(job_id)
 
-    def _again(self, job_id: int) -> None:
+    def _retry_or_drop(self, job_id: int) -> None:
         job = self._jobs[job_id]
         job.attempts += 1
         if job.attempts < ATTEMPTS_MAX:

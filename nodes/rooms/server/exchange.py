@@ -1,4 +1,4 @@
-"""A client's payload while a server works on it, and the way of its answers."""
+"""State of a client payload while the server processes it, and the outbox for its replies."""
 
 from __future__ import annotations
 
@@ -16,12 +16,15 @@ from nodes.transport.payload import Payload
 from projections.rooms.commands import Proposal
 
 S = TypeVar("S", bound=Hashable)
-"""A session: the connection that something came on, and to which its answers go. The core only tells them apart."""
+"""Session type: the connection on which a payload arrived and its replies are sent. The core only compares sessions."""
 
 
 class Workers(Protocol):
-    """The pool that decodes and encodes for REQ peers (nodes.rooms.server.broker). `done` is called later, `now` last.
-    While it `is_full` for a payload of that size, what it would decode waits in front of the door."""
+    """Interface of the worker pool that decodes and encodes for REQ peers (nodes.rooms.server.broker).
+
+    `done` is called asynchronously, with `now` as its last argument. While `is_full` returns True for a payload's size,
+    the payload stays in its client's queue.
+    """
 
     def is_full(self, size_bytes: int) -> bool: ...
 
@@ -31,9 +34,11 @@ class Workers(Protocol):
 
 
 class Exchange(Generic[S]):
-    """One payload of a client and where its answers go. A REQ peer gets all of them in one payload.
+    """One client payload, its reply destination and the replies collected so far.
 
-    `payload` is not copied yet if it is large. Once it was opened, `messages` is what is left of it."""
+    A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After `open`,
+    `messages` iterates over the messages that have not been processed yet.
+    """
 
     __slots__ = (
         "answers", "awaited", "began_us", "encoding", "faculty_id", "identity", "is_array", "messages", "pattern",
@@ -57,20 +62,25 @@ class Exchange(Generic[S]):
         self.answers: list[Proposal | RegistrarAnswer] = []
 
     def open(self, messages: Iterator[Any], total: int, encoding: Encoding, is_array: bool) -> Iterator[Any]:
-        """The structure of the payload was read, and its bytes are no longer needed."""
+        """Store the parsed messages and release the raw payload. Return `messages`."""
         self.messages, self.awaited, self.encoding, self.is_array = messages, total, encoding, is_array
         self.payload = b""
         return messages
 
 
 Waiter: TypeAlias = tuple[Exchange[S], int | None, str, str]
-"""What the kernel gives back with the answer to a message: its exchange, its faculty id, its leg (or the registrar's
-verb), and its transaction id."""
+"""Context submitted with a command and returned by the replica with its answer.
+
+The fields are the exchange, the faculty id, the transaction leg (or registrar's verb) and the transaction id.
+"""
 
 
 class Outbox(Generic[S]):
-    """Answers on their way out. What a session is answered in one turn leaves together if it speaks in arrays; workers
-    encode for REQ peers, or `for_all`."""
+    """Collect the replies of one loop iteration.
+
+    Replies to a session that sends arrays are joined into arrays. Workers encode the replies to REQ peers, or to all
+    peers if `for_all` is set.
+    """
 
     def __init__(self, workers: Workers, *, for_all: bool) -> None:
         self._workers = workers
@@ -79,17 +89,17 @@ class Outbox(Generic[S]):
         self._payloads: list[tuple[S, bytes]] = []
 
     def answer(self, exchange: Exchange[S], answer: Proposal | RegistrarAnswer) -> None:
-        """Send one answer of an exchange, or hand it to a worker first."""
+        """Queue one reply of an exchange, encoding it here or in a worker."""
         if exchange.pattern == "async" and not self._for_all:
             self.put(exchange, answer)
             return
         exchange.answers.append(answer)
-        if len(exchange.answers) == exchange.awaited:  # a request's answers leave together
+        if len(exchange.answers) == exchange.awaited:  # all replies to one payload are sent together
             answers = [tagged(answer) for answer in exchange.answers]
             self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
 
     def put(self, exchange: Exchange[S], answer: Proposal | RegistrarAnswer) -> None:
-        """An answer that this process encodes itself, or news of an expired hold."""
+        """Encode a reply or a hold expiry notification in this process and queue it."""
         message = wire.encode(answer, exchange.encoding)
         waiting = self._waiting.get(exchange.session)
         if waiting is None:
@@ -101,7 +111,7 @@ class Outbox(Generic[S]):
             self._payloads.append((exchange.session, message))
 
     def flush(self) -> list[tuple[S, bytes]]:
-        """The turn ends: (session, payload) of all that leaves now."""
+        """Empty the outbox and return the (session, payload) pairs to send."""
         payloads, self._payloads = self._payloads, []
         if not self._waiting:
             return payloads

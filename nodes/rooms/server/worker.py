@@ -1,7 +1,7 @@
-"""A worker process of the request-reply pattern: the stateless part of a request.
+"""Worker process for the request-reply pattern.
 
-It decodes and checks what a client sent, and encodes what the sequencer decided. It holds nothing that is
-not in the job, so that any worker can finish any transaction and a killed one costs a repetition.
+A worker decodes and validates client requests and encodes the server's replies. It keeps no state between jobs, so any
+worker can handle any step of a transaction, and losing one costs only a retry.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from nodes.transport import sockets
 
 
 class Worker:
-    """A `Participant` of the loop."""
+    """Event loop `Participant` that runs the jobs received from the broker."""
 
     def __init__(self, endpoint: str, loop: Loop, context: sockets.Context) -> None:
         self._dealer = sockets.worker_dealer(context, endpoint)
@@ -27,14 +27,13 @@ class Worker:
         loop.register(self._dealer, self._on_ready)
 
     def deadline(self) -> int | None:
-        """It waits for jobs only."""
+        """Return None: a worker has no timers."""
         return None
 
     def on_turn(self, now: Instant) -> None:
-        """Results leave with their job."""
+        """Do nothing: results are sent as soon as their job is done."""
 
     def close(self) -> None:
-        """Give the socket back."""
         self._dealer.close()
 
     def _on_ready(self, now: Instant) -> None:
@@ -52,7 +51,7 @@ def _result_of(request: bytes) -> bytes:
 
 
 def main() -> None:
-    """`python -m nodes.rooms.server.worker ENDPOINT PARENT_PID`: work until SIGTERM or until the parent is gone."""
+    """Run `python -m nodes.rooms.server.worker ENDPOINT PARENT_PID` until SIGTERM or until the parent exits."""
     endpoint, parent = sys.argv[1], int(sys.argv[2])
     die_with_parent(parent)
     logs.configure_at_first_line(node=f"worker:{os.getpid()}", process="worker")
