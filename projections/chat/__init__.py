@@ -1,1 +1,1 @@
-"""The chat application: groups, their users, and the epochs of lock services."""
+"""State machine of the chat application: groups, their members and lock service epochs."""

@@ -1,6 +1,6 @@
-"""Checks that in a log every user always was in a group, and that epochs of lock services are without gaps.
+"""Check a chat log: every user always belongs to a group, and lock service epochs are consecutive.
 
-Written apart from `registry` on purpose, so that a mistake there cannot hide here.
+The checker is deliberately independent of `registry`, so that it does not share that module's bugs.
 """
 
 from __future__ import annotations
@@ -13,60 +13,60 @@ from projections.chat.registry import NAME
 
 
 def check_registry(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
-    """Every broken rule of a committed log from its beginning."""
+    """Yield every invariant violation in a committed log. `batches` must start at the first event."""
     past = Past()
     for batch in batches:
         yield from past.broken_by(batch)
 
 
 class Past:
-    """The groups and their users so far."""
+    """Incremental checker that tracks the groups, memberships and epoch seen so far."""
 
     def __init__(self) -> None:
         self._groups: set[str] = set()
-        self._own: dict[str, set[str]] = {}
-        """The groups of each user."""
+        self._memberships: dict[str, set[str]] = {}
+        """Groups by user."""
 
         self._epoch = 0
 
     def broken_by(self, batch: Batch) -> Iterator[BrokenRule]:
-        """The rules that the next batch breaks."""
+        """Apply the next batch and yield its invariant violations."""
         for entry in batch.entries:
             if entry.application == NAME:
                 seq = batch.first_seq + entry.offset
-                yield from (BrokenRule(seq, "chat", sentence) for sentence in self._apply(entry.type, *entry.body))
+                yield from (BrokenRule(seq, "chat", message) for message in self._apply(entry.type, *entry.body))
 
     def _apply(self, kind: str, first: str | int, second: str | tuple[str, ...] = "") -> Iterator[str]:
-        """Yields a sentence for each rule that the event breaks."""
+        """Apply one event and yield a message for each invariant that it violates."""
         match kind, first, second:
             case "GroupCreated", str(group), _:
                 if group in self._groups:
-                    yield f"group {group!r} is created a second time"
+                    yield f"group {group!r} was created twice"
                 self._groups.add(group)
             case "GroupDestroyed", str(group), _:
-                yield from self._unknown([group])
+                yield from self._check_groups_exist([group])
                 self._groups.discard(group)
-                for user in [user for user, own in self._own.items() if group in own]:
-                    yield from self._change(user, self._own[user] - {group})
+                for user in [user for user, own in self._memberships.items() if group in own]:
+                    yield from self._set_groups(user, self._memberships[user] - {group})
             case "UserCreated", str(user), tuple(groups):
-                yield from self._unknown(groups)
-                yield from self._change(user, set(groups))
+                yield from self._check_groups_exist(groups)
+                yield from self._set_groups(user, set(groups))
             case "UserDestroyed", str(user), _:
-                self._own.pop(user, None)
+                self._memberships.pop(user, None)
             case "Joined", str(user), str(group):
-                yield from self._unknown([group])
-                yield from self._change(user, self._own.get(user, set()) | {group})
+                yield from self._check_groups_exist([group])
+                yield from self._set_groups(user, self._memberships.get(user, set()) | {group})
             case "Left", str(user), str(group):
-                yield from self._change(user, self._own.get(user, set()) - {group})
+                yield from self._set_groups(user, self._memberships.get(user, set()) - {group})
             case "EpochBegun", int(epoch), _:
                 if epoch != self._epoch + 1:
-                    yield f"lock service {epoch} follows lock service {self._epoch}"
+                    yield f"lock service epoch {epoch} does not directly follow epoch {self._epoch}"
                 self._epoch = epoch
 
-    def _unknown(self, groups: Iterable[str]) -> Iterator[str]:
+    def _check_groups_exist(self, groups: Iterable[str]) -> Iterator[str]:
         yield from (f"there is no group {group!r}" for group in groups if group not in self._groups)
 
-    def _change(self, user: str, groups: set[str]) -> Iterator[str]:
-        self._own[user] = groups
+    def _set_groups(self, user: str, groups: set[str]) -> Iterator[str]:
+        self._memberships[user] = groups
         if not groups:
             yield f"{user} is in no group"

@@ -1,6 +1,6 @@
-"""Events of the chat as the log stores them: `Event.body` is the tuple itself.
+"""Events of the chat application. Each record is stored in the log as `Event.body`.
 
-The log has only what must be known for years. It has no messages and no connections.
+The log holds only long-lived state; chat messages and connections are not recorded in it.
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ class GroupCreated(NamedTuple):
 
 
 class GroupDestroyed(NamedTuple):
-    """A group was destroyed, with all its memberships."""
+    """A group was deleted, along with its memberships."""
 
     group: str
 
 
 class UserCreated(NamedTuple):
-    """A user was created, as a member of these groups."""
+    """A user was created as a member of `groups`."""
 
     user: str
     groups: tuple[str, ...]
 
 
 class UserDestroyed(NamedTuple):
-    """A user was destroyed, with all memberships."""
+    """A user was deleted, along with their memberships."""
 
     user: str
 
@@ -50,7 +50,10 @@ class Left(NamedTuple):
 
 
 class EpochBegun(NamedTuple):
-    """A lock service has started. `life` is drawn at its start; only the newest one may give locks."""
+    """A lock service started and was assigned an epoch. Only the service with the latest epoch may grant locks.
+
+    `life` is a random id of that process run.
+    """
 
     epoch: int
     life: str
@@ -66,12 +69,12 @@ _TYPES: Final[dict[str, type[Record]]] = {
 
 
 def event_of(record: Record, actor: str) -> Event:
-    """`record` as an event of the kernel."""
+    """Wrap a record in a log event."""
     return Event(type(record).__name__, VERSION, actor, "", record)
 
 
 def record_of(event: Event) -> Record:
-    """The record of an event. Raises UnknownEvent."""
+    """Return the record stored in an event. Raises UnknownEvent."""
     record = _TYPES.get(event.type)
     if record is None or event.version != VERSION:
         raise UnknownEvent(f"{event.type} version {event.version}")

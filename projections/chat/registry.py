@@ -1,7 +1,7 @@
-"""The state machine of groups and their users (es.machine). The manager keeps its log.
+"""State machine (es.machine) of chat groups and their members, replicated by the manager.
 
-Every user is in at least one group. A request for what is so already gets OK and writes no event, so every request may
-be repeated.
+Every user belongs to at least one group. Requests are idempotent: one that would change nothing returns OK and writes
+no event.
 """
 
 from __future__ import annotations
@@ -67,27 +67,27 @@ class Leave(NamedTuple):
 
 
 class BeginEpoch(NamedTuple):
-    """A lock service has started and asks for its epoch. A repetition with the same `life` gets the same epoch."""
+    """Request an epoch for a newly started lock service. A retry with the same `life` (run id) gets the same epoch."""
 
     life: str
 
 
 class Confirm(NamedTuple):
-    """Ask for the epoch of the newest lock service."""
+    """Request the epoch of the latest lock service."""
 
 
 Request: TypeAlias = CreateGroup | DestroyGroup | CreateUser | DestroyUser | Join | Leave | BeginEpoch | Confirm
 
 
 class Command(NamedTuple):
-    """A request and the actor that makes it."""
+    """A request and the actor who made it."""
 
     actor: str
     request: Request
 
 
 class RegistryAnswer(NamedTuple):
-    """The answer to a request: OK, or another code with a sentence. `epoch` is that of the newest lock service."""
+    """Reply to a request: OK, or an error code with a reason. `epoch` is the lock service epoch, where relevant."""
 
     code: str
     reason: str = ""
@@ -100,28 +100,26 @@ _DONE: Final = RegistryAnswer(OK)
 
 
 class Registry:
-    """A Machine (es.machine)."""
+    """State machine (es.machine.Machine) of groups, users and lock service epochs."""
 
     name = NAME
     layout = 1
 
     def __init__(self) -> None:
         self.groups: dict[str, set[str]] = {}
-        """The users of each group."""
+        """Members by group."""
 
         self.users: dict[str, set[str]] = {}
-        """The groups of each user."""
+        """Groups by user."""
 
         self.epoch = 0
-        self._lives: dict[str, int] = {}
-        """The epochs of the last lock services. The request of one may arrive after the next one has started."""
+        self._epochs_by_run: dict[str, int] = {}
+        """Epochs of recent lock services by run id. A service's retry may arrive after its successor has started."""
 
     def fresh(self) -> Registry:
-        """See Machine."""
         return Registry()
 
     def decide(self, command: Command, now_us: int) -> Decision:
-        """See Machine."""
         if isinstance(command.request, Confirm):
             return Answered(RegistryAnswer(OK, epoch=self.epoch))
         found = self._decide(command.request)
@@ -131,12 +129,12 @@ class Registry:
         return Accepted((event_of(found, command.actor),), RegistryAnswer(OK, epoch=epoch))
 
     def _decide(self, request: Request) -> Record | RegistryAnswer:
-        """The event that a request causes, or the answer if it causes none."""
+        """Return the event that a request causes, or the reply if it causes none."""
         match request:
             case CreateGroup(group):
                 if group in self.groups:
                     return _DONE
-                return GroupCreated(group) if len(self.groups) < GROUPS_MAX else _full(f"{GROUPS_MAX} groups")
+                return GroupCreated(group) if len(self.groups) < GROUPS_MAX else _limit_reached(f"{GROUPS_MAX} groups")
             case DestroyGroup(group):
                 if group not in self.groups:
                     return _DONE
@@ -147,50 +145,49 @@ class Registry:
             case DestroyUser(user):
                 return UserDestroyed(user) if user in self.users else _DONE
             case Join(user, group):
-                if outcome := self._unknown(user, [group]):
+                if outcome := self._refuse_unknown(user, [group]):
                     return outcome
                 if group in self.users[user]:
                     return _DONE
                 has_room = len(self.users[user]) < GROUPS_OF_USER_MAX
-                return Joined(user, group) if has_room else _full(f"{GROUPS_OF_USER_MAX} groups for each user")
+                return Joined(user, group) if has_room else _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
             case Leave(user, group):
-                if outcome := self._unknown(user, [group]):
+                if outcome := self._refuse_unknown(user, [group]):
                     return outcome
                 if group not in self.users[user]:
                     return _DONE
                 return Left(user, group) if len(self.users[user]) > 1 else _last_group(user, group)
             case BeginEpoch(life):
-                known = self._lives.get(life)
+                known = self._epochs_by_run.get(life)
                 return EpochBegun(self.epoch + 1, life) if known is None else RegistryAnswer(OK, epoch=known)
             case Confirm():
-                raise AssertionError("reads are answered before")
+                raise AssertionError("Confirm must be handled by decide()")
 
     def _create_user(self, user: str, groups: tuple[str, ...]) -> Record | RegistryAnswer:
         known = self.users.get(user)
         if known is not None:
             if known.issuperset(groups):
                 return _DONE
-            return RegistryAnswer(EXISTS, f"{user} is there already, in other groups: join adds one")
-        if outcome := self._unknown(None, groups):
+            return RegistryAnswer(EXISTS, f"user {user} already exists with different groups; use join to add a group")
+        if outcome := self._refuse_unknown(None, groups):
             return outcome
         if not groups:
-            return RegistryAnswer(LAST_GROUP, f"{user} must be in one group at least")
+            return RegistryAnswer(LAST_GROUP, f"user {user} must belong to at least one group")
         if len(groups) > GROUPS_OF_USER_MAX:
-            return _full(f"{GROUPS_OF_USER_MAX} groups for each user")
-        return UserCreated(user, groups) if len(self.users) < USERS_MAX else _full(f"{USERS_MAX} users")
+            return _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
+        return UserCreated(user, groups) if len(self.users) < USERS_MAX else _limit_reached(f"{USERS_MAX} users")
 
-    def _unknown(self, user: str | None, groups: Iterable[str]) -> RegistryAnswer | None:
+    def _refuse_unknown(self, user: str | None, groups: Iterable[str]) -> RegistryAnswer | None:
         if user is not None and user not in self.users:
             return RegistryAnswer(UNKNOWN_USER, f"there is no user {user}")
         group = next((group for group in groups if group not in self.groups), None)
         return None if group is None else RegistryAnswer(UNKNOWN_GROUP, f"there is no group {group!r}")
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
-        """See Machine."""
         self.record(record_of(event))
 
     def record(self, record: Record) -> None:
-        """Apply an event."""
+        """Apply an event record to the state."""
         match record:
             case GroupCreated(group):
                 self.groups[group] = set()
@@ -211,28 +208,24 @@ class Registry:
                 self.users[user].remove(group)
                 self.groups[group].remove(user)
             case EpochBegun(epoch, life):
-                self.epoch = self._lives[life] = epoch
-                if len(self._lives) > LIVES_MAX:
-                    del self._lives[next(iter(self._lives))]
+                self.epoch = self._epochs_by_run[life] = epoch
+                if len(self._epochs_by_run) > LIVES_MAX:
+                    del self._epochs_by_run[next(iter(self._epochs_by_run))]
 
     def next_deadline(self) -> int | None:
-        """See Machine."""
         return None
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
-        """See Machine."""
         return ()
 
     def extend(self, by_us: int) -> None:
-        """See Machine. The registry has no deadlines."""
+        """Do nothing: the registry has no deadlines."""
 
     def to_plain(self) -> Plain:
-        """See Machine."""
         users = tuple((user, tuple(sorted(groups))) for user, groups in sorted(self.users.items()))
-        return tuple(sorted(self.groups)), users, tuple(self._lives.items())
+        return tuple(sorted(self.groups)), users, tuple(self._epochs_by_run.items())
 
     def restore(self, plain: Any) -> None:
-        """See Machine."""
         groups, users, lives = plain
         self.groups = {group: set() for group in groups}
         for user, of_user in users:
@@ -241,9 +234,9 @@ class Registry:
             self.record(EpochBegun(epoch, life))
 
 
-def _full(bound: str) -> RegistryAnswer:
-    return RegistryAnswer(FULL, f"there is room for {bound}")
+def _limit_reached(limit: str) -> RegistryAnswer:
+    return RegistryAnswer(FULL, f"limit of {limit} reached")
 
 
 def _last_group(user: str, group: str) -> RegistryAnswer:
-    return RegistryAnswer(LAST_GROUP, f"{user} is in no other group than {group!r}: every user is in one at least")
+    return RegistryAnswer(LAST_GROUP, f"{group!r} is the only group of user {user}; add them to another group first")

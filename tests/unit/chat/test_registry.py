@@ -120,12 +120,12 @@ def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
 @pytest.mark.parametrize(
     ("records", "sentence"),
     [
-        ([GroupCreated("one"), GroupCreated("one")], "group 'one' is created a second time"),
+        ([GroupCreated("one"), GroupCreated("one")], "group 'one' was created twice"),
         ([UserCreated("ana", ("one",))], "there is no group 'one'"),
         ([GroupCreated("one"), UserCreated("ana", ("one",)), Left("ana", "one")], "ana is in no group"),
         ([GroupCreated("one"), UserCreated("ana", ("one",)), GroupDestroyed("one")], "ana is in no group"),
         ([GroupCreated("one"), UserCreated("ana", ("one",)), Joined("ana", "two")], "there is no group 'two'"),
-        ([EpochBegun(1, "a"), EpochBegun(3, "b")], "lock service 3 follows lock service 1"),
+        ([EpochBegun(1, "a"), EpochBegun(3, "b")], "lock service epoch 3 does not directly follow epoch 1"),
     ],
 )
 def test_the_checker_finds_what_may_not_be(records: list[Record], sentence: str) -> None:
