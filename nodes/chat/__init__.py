@@ -1,1 +1,1 @@
-"""The chat application's processes: the manager, binder, lock service and stores, and the clients that people use."""
+"""Processes of the chat application (manager, binder, lock service and stores), and its client library."""

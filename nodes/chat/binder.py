@@ -1,7 +1,7 @@
-"""The binder says where the manager, the lock service and the stores are.
+"""Service registry that tells clients where the manager, the lock service and the stores are.
 
-These processes register again and again. Clients know no address but the binder's. Nothing of this is on disk: after a
-start of the binder, every process is registered again within a second.
+Clients only need the binder's address. Its entries are kept in memory: services re-register every second, so a
+restarted binder is complete again within a second.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ ENTRY_US: Final = 3_000_000
 
 
 class Entry(NamedTuple):
-    """The process that is found under a name, and its addresses."""
+    """A registered service: its principal, addresses, epoch and expiry time."""
 
     who: Principal
     endpoint: str
@@ -31,7 +31,7 @@ class Entry(NamedTuple):
 
 
 class Binder(Service):
-    """See Service."""
+    """Register services and answer address lookups."""
 
     door = BINDER
 
@@ -40,7 +40,10 @@ class Binder(Service):
         self.entries: dict[str, Entry] = {}
 
     def on_request(self, asked: Asked, now: Instant) -> None:
-        """Register a process, or say where all are. Of two with one name the later epoch counts; the other is told."""
+        """Handle a Register or Lookup request.
+
+        If two processes register under one name, the later epoch wins and the other process gets OVERTAKEN.
+        """
         self.entries = {name: entry for name, entry in self.entries.items() if entry.until_us > now.boot_us}
         if not isinstance(asked.request, Register):
             services = {name: [str(entry.who), entry.endpoint, entry.http] for name, entry in self.entries.items()}
@@ -55,6 +58,5 @@ class Binder(Service):
         self._answer(asked, OK)
 
     def facts(self) -> Mapping[str, int]:
-        """See Service."""
         entries = self.entries
         return {"registered": len(entries), "lock_services": int(LOCKS in entries)}

@@ -1,6 +1,7 @@
-"""Sends one person's requests to the services of a chat, by name. The binder says where each service is.
+"""Client that sends one principal's requests to chat services by name.
 
-A request is repeated until it is answered or its time is over, and each time it goes to where the service is by then.
+Addresses come from the binder. A request is retried until it is answered or times out, each time at the service's
+current address.
 """
 
 from __future__ import annotations
@@ -31,25 +32,25 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket, context, request_dealer, send_parts
 
 AGAIN_S: Final = 0.5
-"""After so long without an answer, the service is looked up anew and asked again."""
+"""Timeout of one attempt, after which the service is looked up again and the request is resent."""
 
 CONNECTED_S: Final = 0.002
-"""Between two attempts to send on a new connection, which takes some milliseconds to stand."""
+"""Initial delay between attempts to send on a new connection, which takes a few milliseconds to establish."""
 
 GROUPS_WITHIN_S: Final = 2.0
 PAUSE_S: Final = 0.1
-"""Before a service that refused a request, or was not found, is asked again."""
+"""Delay before retrying a service that refused a request or was not found."""
 
 PERSONS: Final = 16
-"""With so many principals, a context has as many sockets as libzmq allows."""
+"""Number of principals that the context is sized for; this raises its socket limit to libzmq's maximum."""
 
 Said: TypeAlias = Mapping[str, Any]
 Sockets: TypeAlias = Context
-"""The sockets of all persons in a process."""
+"""The ZeroMQ context shared by all chat clients in a process."""
 
 
 class Failed(Exception):
-    """A request was refused or not answered. `code` is stable, `reason` a sentence or empty."""
+    """A request was refused or timed out. `code` is a stable error code; `reason` is a message and may be empty."""
 
     def __init__(self, code: str, reason: str = "") -> None:
         super().__init__(reason or code)
@@ -58,13 +59,13 @@ class Failed(Exception):
 
     @property
     def may_pass(self) -> bool:
-        """Whether the same request may succeed a moment later."""
+        """Whether the failure is transient, so that a retry may succeed."""
         return self.code in (BUSY, NOT_ACTIVE, NO_QUORUM, NOT_KNOWN, UNREACHABLE)
 
 
 @contextmanager
 def open_sockets() -> Iterator[Sockets]:
-    """The sockets for as many persons as the host allows a process: each has two to eight."""
+    """Open a ZeroMQ context for as many clients as the process limits allow. Each client uses two to eight sockets."""
     keep_reserve()
     sockets = context(PERSONS)
     try:
@@ -75,7 +76,7 @@ def open_sockets() -> Iterator[Sockets]:
 
 @asynccontextmanager
 async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[Caller]:
-    """A caller for a few requests. Raises KeysError."""
+    """Yield a short-lived Caller with its own context. Raises KeysError."""
     with open_sockets() as sockets:
         caller = Caller(config, who, sockets)
         try:
@@ -85,7 +86,7 @@ async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[Caller
 
 
 class _Place(NamedTuple):
-    """A service's principal, its endpoint for requests, and its HTTP address."""
+    """A service's principal, request endpoint and HTTP address."""
 
     who: Principal
     endpoint: str
@@ -93,7 +94,10 @@ class _Place(NamedTuple):
 
 
 class Caller:
-    """`on_event(event, number)` gets what is no answer; `number` is its place among a screen's events."""
+    """Send requests to chat services as the principal `who`.
+
+    `on_event(event, number)` is called for each pushed event; `number` is its sequence number within the subscription.
+    """
 
     def __init__(
         self,
@@ -102,22 +106,22 @@ class Caller:
         sockets: Sockets,
         on_event: Callable[[Said, int], None] | None = None,
     ) -> None:
-        """Raises KeysError."""
+        """Load the keys of `who`. Raises KeysError."""
         self.who = who
         known = _known_keys(config.keys)
         known.refresh()
         self._security = security_of(config, who, known)
         self._sockets = sockets
         self._on_event = on_event
-        self._places = {"binder": _Place(BINDER, config.part("binder").endpoint)}
+        self._addresses = {"binder": _Place(BINDER, config.part("binder").endpoint)}
         self._connections: dict[str, _Connection] = {}
-        self._life = secrets.token_hex(6)
+        self._run_id = secrets.token_hex(6)
         self._numbers = count(1)
 
     async def ask(self, service: str, request: Any, within_s: float = 2.0) -> Said:
-        """The answer whose code is OK. Raises Failed."""
-        transaction_id = f"{self._life}.{next(self._numbers)}"
-        failed = Failed(UNREACHABLE, f"the chat's {service} does not answer")
+        """Send a request, retrying for up to `within_s`, and return the OK reply. Raises Failed otherwise."""
+        transaction_id = f"{self._run_id}.{next(self._numbers)}"
+        failed = Failed(UNREACHABLE, f"no response from chat service {service!r}; check that the chat is running")
         with suppress(TimeoutError):
             async with asyncio.timeout(within_s) as limit:
                 while True:
@@ -129,7 +133,7 @@ class Caller:
                         failed = Failed(code, answer.get("reason", ""))
                     if code not in (None, BUSY, NOT_ACTIVE):
                         raise failed
-                    # A lock must not be given after its request has ended: the whole wait has to fit in.
+                    # Retry only if the full wait fits: a lock must not be granted after the caller has given up.
                     left_s = (limit.when() or 0) - asyncio.get_running_loop().time()
                     if code == BUSY and isinstance(request, wire.Lock) and left_s < WAIT_US / 1e6 + PAUSE_S:
                         raise failed
@@ -137,23 +141,23 @@ class Caller:
         raise failed
 
     async def groups(self) -> Sequence[str]:
-        """All groups that there are. Raises Failed."""
+        """Return the names of all groups. Raises Failed."""
         await self._connected(MANAGER)
         for _ in range(2):
-            if (place := self._places.get(MANAGER)) is not None:
+            if (place := self._addresses.get(MANAGER)) is not None:
                 with suppress(OSError, HTTPException, ValueError):
                     return await asyncio.to_thread(_get_groups, place.http)
             await self._look_up(MANAGER)
-        raise Failed(UNREACHABLE, "the chat's manager does not answer")
+        raise Failed(UNREACHABLE, f"no response from chat service {MANAGER!r}; check that the chat is running")
 
     async def close(self) -> None:
-        """End every connection."""
+        """Close all connections."""
         for connection in self._connections.values():
             connection.close()
         self._connections.clear()
 
     async def _ask_once(self, service: str, request: Any, transaction_id: str) -> Said:
-        """Empty if there is no answer for AGAIN_S, or the service is not registered."""
+        """Make one attempt. Return an empty mapping if it times out (AGAIN_S) or the service is not registered."""
         connection = await self._connected(service)
         if connection is None:
             return {}
@@ -163,9 +167,9 @@ class Caller:
         return answer
 
     async def _connected(self, service: str) -> _Connection | None:
-        if service not in self._places:
+        if service not in self._addresses:
             await self._look_up(service)
-        place = self._places.get(service)
+        place = self._addresses.get(service)
         known = self._connections.get(service)
         if known is not None and known.place != place:
             known.close()
@@ -176,17 +180,17 @@ class Caller:
         return known
 
     async def _look_up(self, service: str) -> None:
-        """Ask the binder where the services are."""
+        """Refresh the service addresses from the binder."""
         if service == "binder":
             return
-        answer = await self._ask_once("binder", Lookup(), f"{self._life}.{next(self._numbers)}")
+        answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._numbers)}")
         for name, (who, *where) in answer.get("services", {}).items():
-            self._places[name] = _Place(principal(who, KINDS), *where)
+            self._addresses[name] = _Place(principal(who, KINDS), *where)
 
 
 @lru_cache(maxsize=4)
 def _known_keys(directory: Path) -> FollowedKeys:
-    """One list for all persons of a process: to read it takes half a second with 1 000 keys."""
+    """Return the public key list shared by all clients in this process; reading 1,000 keys takes half a second."""
     return FollowedKeys(directory)
 
 
@@ -213,15 +217,15 @@ class _Connection:
         self._loop.add_reader(self._fd, self._read)
 
     async def ask(self, payload: bytes, transaction_id: str) -> Said:
-        """Empty if there is no answer in time, or the connection ends meanwhile."""
+        """Send a request and return its reply, or an empty mapping if it times out or the connection is closed."""
         answer: asyncio.Future[Said] = self._loop.create_future()
         self._waiting[transaction_id] = answer
         try:
             async with asyncio.timeout(AGAIN_S):
                 pause_s = CONNECTED_S
-                while not (answer.done() or self._is_sent(payload)):
+                while not (answer.done() or self._try_send(payload)):
                     await asyncio.sleep(pause_s)
-                    pause_s *= 2  # a thousand people may wait for a service that is down
+                    pause_s *= 2  # back off: a thousand clients may be waiting for a service that is down
                 return await answer
         except TimeoutError:
             return {}
@@ -229,20 +233,20 @@ class _Connection:
             self._waiting.pop(transaction_id, None)
 
     def close(self) -> None:
-        """End it. Requests without an answer get an empty one, and are sent elsewhere."""
+        """Close the socket. Pending requests get an empty reply, so that their callers retry at the new address."""
         self._loop.remove_reader(self._fd)
         self._socket.close()
         for answer in self._waiting.values():
             if not answer.done():
                 answer.set_result({})
 
-    def _is_sent(self, payload: bytes) -> bool:
-        """False as long as there is no connection."""
+    def _try_send(self, payload: bytes) -> bool:
+        """Try to send a payload. Return False if the connection is not established yet."""
         try:
             send_parts(self._socket, b"", payload)
         except zmq.Again:
             return False
-        self._loop.call_soon(self._read)  # sending has reset the descriptor, also for messages that came meanwhile
+        self._loop.call_soon(self._read)  # sending resets ZMQ_FD, which can hide messages that have already arrived
         return True
 
     def _read(self) -> None:

@@ -1,4 +1,4 @@
-"""The principals that have keys in a chat from the beginning. `aulario chat person` makes those of people."""
+"""Principals whose keys are created with a chat cluster. Keys for people are created by `aulario chat person`."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from nodes.keys.principals import Principal
 
 
 def processes_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """The servers, the witness and the parts."""
-    return (*nodes_of(config), *(part(one.name) for one in config.parts))
+    """Return the principals of the servers, the witness and the auxiliary services."""
+    return (*nodes_of(config), *(part(service.name) for service in config.parts))
 
 
 def principals_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """Its processes, and the local operator and auditor."""
+    """Return the principals of all processes, plus the local operator and auditor."""
     return (*processes_of(config), *LOCAL)

@@ -1,4 +1,7 @@
-"""The clients' side of the manager G. Changes of groups and users go into the log, everything else to the hub."""
+"""Client interface of the chat manager (G in docs/exercise.md).
+
+Changes to groups and users are submitted to the replicated log. The hub handles subscriptions and messages.
+"""
 
 from __future__ import annotations
 
@@ -40,58 +43,57 @@ from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, Command
 
 REGISTER_US: Final = 1_000_000
 LOAD_US: Final = 250_000
-"""Between two questions to a store that does not answer a new manager."""
+"""Interval at which a new manager repeats its request for recent message numbers to a store that has not replied."""
 
 SHOWN_MAX: Final = 1_000
-"""Members of a group that an answer names. The count is that of all members."""
+"""Maximum number of member names in a ShowGroup reply. The reply's `count` includes all members."""
 
 
 class ManagerFront(Front):
-    """Each server process has one. It serves clients while its server leads."""
+    """Handle client requests in a chat server process. Clients are served only while the server is the primary."""
 
     def __init__(self, config: ClusterConfig, own: ServerConfig, runtime: Runtime) -> None:
         self._own = own
         self._replica = runtime.replica
         node = runtime.replica.node
-        self._hub: Hub[Session] = Hub(node.fold)  # as its snapshot has it: nothing newer is folded yet
+        self._hub: Hub[Session] = Hub(node.fold)  # the snapshot's state; no later events are applied yet
         self._reception = Reception(lambda: self.door)
         self._lines = Lines(config, principals.server(own.name), runtime.loop, runtime.context)
         self._lines.call(BINDER, config.part("binder").endpoint, forget)
-        self._stores = [part(one.name) for one in config.parts if one.name.startswith(f"{STORE}-")]
+        self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
         for store in self._stores:
-            self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._load, store))
+            self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._on_recent, store))
         self._leading: Leading | None = None
         self._register_us = self._load_us = 0
         self.metrics = (HubMetrics(self._hub),)
         self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
-        """See Front. Censors and advertisers choose from these groups."""
+        """Serve `/groups`, the list from which censors and advertisers choose a group."""
         return {"/groups": self._groups}
 
     def _groups(self) -> bytes:
-        groups = sorted(self._hub.registry.groups)  # copied in one step of the interpreter, whatever the loop does
+        groups = sorted(self._hub.registry.groups)  # runs in the HTTP thread; the copy is atomic under the GIL
         return json.dumps({"groups": groups}, ensure_ascii=False).encode()
 
     # -- requests
 
     def on_ready(self, now: Instant) -> None:
-        """See Front."""
         for asked in self._reception.requests(now):
             if not self._replica.active:
                 self._reception.answer(asked, NOT_ACTIVE)
                 continue
-            self._lead(now)
-            self._do(asked, now)
+            self._check_role(now)
+            self._handle(asked, now)
 
-    def _do(self, asked: Asked, now: Instant) -> None:
+    def _handle(self, asked: Asked, now: Instant) -> None:
         hub, answer, (session, who, _, encoding, request) = self._hub, self._reception.answer, asked
         match request:
             case Login(again, shown, counts):
                 code = hub.login(who, session, encoding, now.boot_us, again=again, shown=shown, counts=counts)
-                self._welcome(asked, code)
+                self._reply_subscribed(asked, code)
             case Follow(group, shown):
-                self._welcome(asked, hub.track(who, session, encoding, group, now.boot_us, shown))
+                self._reply_subscribed(asked, hub.track(who, session, encoding, group, now.boot_us, shown))
             case Renew(read):
                 code, sent = hub.renew(who, session, read, now.boot_us)
                 here = hub.users_here(session)
@@ -114,15 +116,15 @@ class ManagerFront(Front):
                 if isinstance(refusal, Refusal):
                     answer(asked, refusal.code)
                 elif refusal is not None:
-                    self._tell(asked, refusal)
+                    self._reply(asked, refusal)
 
-    def _welcome(self, asked: Asked, code: str) -> None:
-        """Answer a sign-in with the groups that the screen is subscribed to."""
+    def _reply_subscribed(self, asked: Asked, code: str) -> None:
+        """Reply to a Login or Follow request with the groups that the screen is subscribed to."""
         groups = sorted(self._hub.screens[asked.session].topics) if code == OK else ()
         self._reception.answer(asked, code, groups=groups)
 
     def _show_group(self, asked: Asked, group: str) -> None:
-        """Users are shown their own groups alone."""
+        """Reply with a group's members and online users. Users can only see groups that they belong to."""
         members = self._hub.registry.groups.get(group)
         if members is None or (asked.who.kind == "user" and asked.who.name not in members):
             self._reception.answer(asked, UNKNOWN_GROUP)
@@ -133,29 +135,26 @@ class ManagerFront(Front):
         )
 
     def on_answers(self, effect: Answers, now: Instant) -> None:
-        """See Front."""
         for asked, outcome, _ in effect.answers:
-            self._tell(asked, outcome)
+            self._reply(asked, outcome)
 
-    def _tell(self, asked: Asked, outcome: RegistryAnswer) -> None:
+    def _reply(self, asked: Asked, outcome: RegistryAnswer) -> None:
         more = {"reason": outcome.reason} if outcome.reason else {}
         self._reception.answer(asked, outcome.code, **more, epoch=outcome.epoch)
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
-        """See Front."""
         self._hub.follow(batches)
 
-    # -- time
+    # -- timers
 
     def deadline(self) -> int | None:
-        """See Front."""
         due_us = self._hub.deadline() if self._replica.active else None
         return self._lines.deadline() if due_us is None else min(due_us, self._lines.deadline())
 
     def on_turn(self, now: Instant) -> None:
-        """See Front."""
+        """Load recent message numbers, expire subscriptions, deliver events and register with the binder."""
         self._lines.tick(now)
-        self._lead(now)
+        self._check_role(now)
         if not self._replica.active:
             return
         if now.boot_us >= self._load_us:
@@ -169,27 +168,24 @@ class ManagerFront(Front):
             self._register_us = now.boot_us + REGISTER_US
             self._lines.ask(BINDER, Register(self._own.requests, self._replica.node.epoch, self._own.http), now)
 
-    def _lead(self, now: Instant) -> None:
-        """Begin anew whenever this server begins or ceases to lead: no screen is signed in then."""
+    def _check_role(self, now: Instant) -> None:
+        """Reset the hub, dropping all subscriptions, whenever this server becomes or stops being the primary."""
         leading = self._replica.leading if self._replica.active else None
         if leading is not self._leading:
             self._leading = leading
             self._hub.begin(now.boot_us)
             self._register_us = self._load_us = 0
 
-    def _load(self, store: Principal, said: Mapping[str, Any], now: Instant) -> None:
-        """A store has told the numbers of its last messages."""
-        if said.get("code") == OK:
-            self._hub.load(store, said["numbers"])
+    def _on_recent(self, store: Principal, reply: Mapping[str, Any], now: Instant) -> None:
+        """Handle a store's reply with its recent message numbers."""
+        if reply.get("code") == OK:
+            self._hub.load(store, reply["numbers"])
 
     def status(self) -> Mapping[str, Any]:
-        """See Front."""
         return {"screens": len(self._hub.screens), "groups": len(self._hub.topics)}
 
     def ignored(self) -> Mapping[str, int]:
-        """See Front."""
         return self._reception.ignored()
 
     def close(self) -> None:
-        """See Front."""
         self._lines.close()

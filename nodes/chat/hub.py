@@ -1,8 +1,9 @@
-"""Topics, and the screens that are subscribed to them. Pure: time comes in, sessions are opaque.
+"""Publish/subscribe core of the chat manager. It does no I/O: time is an argument and sessions are opaque.
 
-There is one topic for each group. A user is subscribed to all of their groups, a censor to the one that they follow.
-Everyone may be here on several screens at once, and all of these show the same. A subscription is a lease: a screen
-that is silent for LEASE_US is gone. Messages are not kept for screens that are not here, only counted.
+Each group has one topic. A screen is one connected client, such as a browser tab or a terminal. A user subscribes to
+all of their groups, a censor to the one group that they follow. A person can use several screens at once, and all
+receive the same events. Subscriptions are leases that expire unless renewed within LEASE_US. Messages are not queued
+for disconnected screens, only counted.
 """
 
 from __future__ import annotations
@@ -24,33 +25,36 @@ from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, Registr
 
 LEASE_US: Final = 6_000_000
 SETTLING_US: Final = LEASE_US
-"""For so long after a change of the manager, users who were here before come back without a notice."""
+"""For this long after a manager failover, reconnecting users are not announced with a HERE event."""
 
 HOLD_US: Final = 1_500_000
-"""For so long a new manager lets messages wait, so that the screens of the one before are back and miss nothing."""
+"""How long a new manager delays messages, so that the previous manager's screens can reconnect and miss nothing."""
 
 LOADED_WITHIN_US: Final = 3_000_000
-"""After that, messages no longer wait for stores that do not answer."""
+"""How much longer than HOLD_US a new manager delays messages while waiting for the stores to reply."""
 
 UNREAD_MAX: Final = 256
-"""Events that wait for a screen that does not read. It misses the rest, and is told how many messages these were."""
+"""Maximum number of unacknowledged events per screen. Further events are dropped and missed messages reported."""
 
 DELIVERIES_MAX: Final = 2_000
-"""In one turn: a server whose loop is silent for long is deposed."""
+"""Maximum number of deliveries per loop iteration. A primary whose loop stalls loses its role."""
 
 PUBLICATIONS_MAX: Final = 1_000
-"""Events that wait for their delivery. With more of them nothing is published."""
+"""Maximum number of events awaiting delivery. Beyond it, publishing is refused."""
 
 NAMED_MAX: Final = 20
-"""Members of a group in which everyone who comes or goes is named, also to screens that asked for counts."""
+"""Largest group in which every arrival and departure is announced, even to screens that asked for counts only."""
 
 S = TypeVar("S", bound=Hashable)
 
 
 @dataclass(eq=False, slots=True)
 class Screen(Generic[S]):
-    """One subscriber. `topics` is shared by all screens of one person. `sent` counts the events that there were for it,
-    `read` those that it has seen, `missed` the messages that it was not sent and not told of."""
+    """One subscribed client connection.
+
+    `topics` is shared by all screens of one person. `sent` counts the events addressed to the screen, `read` those that
+    it has acknowledged, and `missed` the dropped messages that have not been reported to it yet.
+    """
 
     who: Principal
     session: S
@@ -61,39 +65,42 @@ class Screen(Generic[S]):
     read: int = 0
     missed: int = 0
     shown: Mapping[str, int] | None = None
-    """By group, the last message that it showed before it signed in; None once it was told how many it missed."""
+    """Number of the last message shown before login, by group. None once missed messages have been reported."""
 
     is_told: bool = False
-    """Whether it asked to be told of its groups and of missed messages."""
+    """Whether the screen asked for GROUPS and MISSED events."""
 
     wants_counts: bool = False
-    """Whether it is told how many people are in a large group rather than who comes and goes."""
+    """Whether the screen receives online counts for large groups instead of HERE and GONE events."""
 
 
 @dataclass(eq=False, slots=True)
 class Person(Generic[S]):
-    """A user or a censor who is here."""
+    """An online user or censor, with their subscriptions and screens."""
 
     topics: set[str] = field(default_factory=set)
     screens: dict[S, Screen[S]] = field(default_factory=dict)
 
 
 @dataclass(eq=False, slots=True)
-class _Event:
-    """Something for many screens, encoded once in each encoding. `asked_us`: when a person asked for it."""
+class _QueuedEvent:
+    """An event for many screens, encoded at most once per encoding.
 
-    said: Mapping[str, Any]
+    `asked_us` is the boot time at which a message was received, or None for a notification.
+    """
+
+    body: Mapping[str, Any]
     asked_us: int | None
     encoded: dict[Encoding, bytes] = field(default_factory=dict)
 
     def payload(self, encoding: Encoding) -> bytes:
         if encoding not in self.encoded:
-            self.encoded[encoding] = encode_map(dict(self.said), encoding)
+            self.encoded[encoding] = encode_map(dict(self.body), encoding)
         return self.encoded[encoding]
 
 
 class Delivery(NamedTuple, Generic[S]):
-    """An event for one screen. `number` is its place among all that there were for that screen."""
+    """An encoded event for one screen. `number` is its sequence number among that screen's events."""
 
     session: S
     payload: bytes
@@ -101,8 +108,11 @@ class Delivery(NamedTuple, Generic[S]):
 
 
 class Hub(Generic[S]):
-    """`registry` is what is committed: by the state that runs ahead a login could miss a membership. It begins with the
-    committed state `begin`, or before the first event."""
+    """Track subscriptions to chat groups and fan out events to them.
+
+    `registry` holds only committed state, because a login checked against uncommitted state could miss a membership. It
+    starts from the committed state `begin`, or empty.
+    """
 
     def __init__(self, begin: Fold | None = None) -> None:
         self._fold = Fold([Registry()])
@@ -112,7 +122,7 @@ class Hub(Generic[S]):
         self.topics: dict[str, dict[Principal, Person[S]]] = {}
         self.people: dict[Principal, Person[S]] = {}
         self.screens: OrderedDict[S, Screen[S]] = OrderedDict()
-        """The screen that has been silent for longest comes first."""
+        """Ordered by last renewal, oldest first."""
 
         self._users_here = Counter[str]()
         self._settled_us = 0
@@ -120,27 +130,28 @@ class Hub(Generic[S]):
         self._held: set[tuple[str, int]] = set()
         self._numbers = RecentNumbers()
         self._stores: set[Hashable] = set()
-        self._waiting: deque[tuple[_Event, Iterator[Screen[S]]]] = deque()
+        self._waiting: deque[tuple[_QueuedEvent, Iterator[Screen[S]]]] = deque()
         self.published = self.delivered = self.missed = self.lost = 0
         self.on_sent: Callable[[int], None] = lambda _: None
-        """Told when a message or advert has been sent to all of its screens: the boot time in µs at which it came."""
+        """Called after a message or advert has been sent to all its screens, with the boot time in µs of its arrival.
+        """
 
     @property
     def registry(self) -> Registry:
-        """Groups and users as far as they are committed."""
+        """The committed groups and users."""
         machine = self._fold.machines[NAME]
         assert isinstance(machine, Registry)
         return machine
 
     @property
     def is_full(self) -> bool:
-        """Whether nothing more may be published now."""
+        """Whether the delivery queue is too long to accept another message."""
         return len(self._waiting) >= PUBLICATIONS_MAX
 
-    # -- what is committed
+    # -- committed state
 
     def follow(self, batches: Iterable[Batch]) -> None:
-        """Groups and users have changed: so do topics and subscriptions."""
+        """Apply committed batches and update the topics and subscriptions to match."""
         for batch in batches:
             self._fold.apply(batch)
         groups, users = self.registry.groups, self.registry.users
@@ -150,18 +161,20 @@ class Hub(Generic[S]):
             wanted = users.get(who.name) if who.kind == USER else person.topics & groups.keys()
             if wanted is None:
                 for screen in list(person.screens.values()):
-                    self._end(screen)
+                    self._remove_screen(screen)
             elif wanted != person.topics:
                 self._subscribe(who, wanted)
-                self._tell_groups(person)
+                self._send_groups(person)
         for group in self.topics.keys() - groups.keys():
             del self.topics[group]
 
-    # -- a change of the manager
+    # -- manager failover
 
     def begin(self, now_us: int) -> None:
-        """This manager leads from now on, and nobody has signed in. Messages wait until HOLD_US is over and `load` was
-        called for two stores."""
+        """Start as the new primary, with no subscribers.
+
+        Messages are delayed until HOLD_US has passed and `load` has been called for two stores.
+        """
         self.screens.clear()
         self.people.clear()
         self._users_here.clear()
@@ -175,69 +188,69 @@ class Hub(Generic[S]):
         self._stores.clear()
 
     def lacks(self, store: Hashable) -> bool:
-        """Whether a store is to be asked for its last numbers."""
+        """Return whether the hub still needs the recent message numbers of `store`."""
         return self._held_until_us is not None and store not in self._stores
 
     def load(self, store: Hashable, numbers: Mapping[str, Iterable[int]]) -> None:
-        """Take in the numbers of the last messages that a store has, by group."""
+        """Record a store's recent message numbers, by group."""
         if self.lacks(store):
             self._stores.add(store)
             for group, known in numbers.items():
                 self._numbers.add_stored(group, known)
 
     def holds(self, message: Publish) -> bool:
-        """Whether a message has to wait because the manager is new."""
+        """Return whether a message must be delayed after a failover, and remember it if so."""
         if self._held_until_us is None:
             return False
         self._held.add((message.group, message.number))
         return True
 
     def _release(self) -> None:
-        """Messages wait no longer. Tell each screen what it missed; the messages that were held are yet to come."""
+        """Stop delaying messages, and tell each screen what it missed. Delayed messages do not count as missed."""
         self._held_until_us = None
         for group, number in self._held:
             self._numbers.remove(group, number)
         self._held.clear()
         for screen in self.screens.values():
-            self._tell_missed(screen)
+            self._send_missed(screen)
 
-    # -- who is here
+    # -- subscriptions
 
     def login(
         self, who: Principal, session: S, encoding: Encoding, now_us: int, *, again: bool,
         shown: Mapping[str, int] | None = None, counts: bool = False,
     ) -> str:  # fmt: skip
-        """OP1: subscribe a user to their groups, then publish that they are here."""
+        """Subscribe a user to their groups and announce their arrival (OP1). Return the reply code."""
         groups = self.registry.users.get(who.name)
         if groups is None:
             return UNKNOWN_USER
         was_here = who in self.people
-        self._open(who, session, encoding, now_us, groups, shown, counts=counts)
+        self._add_screen(who, session, encoding, now_us, groups, shown, counts=counts)
         if not was_here and not (again and now_us < self._settled_us):
             self._notify({"tipo": "HERE", "user": who.name}, groups)
         return OK
 
     def logout(self, who: Principal, session: S) -> None:
-        """OP3: unsubscribe, then publish that the user is gone. Another screen of the same user stays."""
+        """Unsubscribe a screen (OP3). A user's departure is announced when their last screen is gone."""
         screen = self.screens.get(session)
         if screen is not None:
-            self._end(screen)
+            self._remove_screen(screen)
 
     def track(
         self, who: Principal, session: S, encoding: Encoding, group: str, now_us: int,
         shown: Mapping[str, int] | None = None,
     ) -> str:  # fmt: skip
-        """OP4: subscribe a censor to one group. Their other screens change to it."""
+        """Subscribe a censor to one group (OP4), switching their other screens to it. Return the reply code."""
         if group not in self.topics:
             return UNKNOWN_GROUP
         screen = self.screens.get(session)
         if screen is not None and screen.topics and group not in screen.topics:
             return FOLLOWING
-        self._open(who, session, encoding, now_us, {group}, shown)
+        self._add_screen(who, session, encoding, now_us, {group}, shown)
         return OK
 
     def renew(self, who: Principal, session: S, read: int, now_us: int) -> tuple[str, int]:
-        """A screen is still here. Gives how many events there were for it."""
+        """Renew a screen's lease and acknowledge `read` events. Return the reply code and the number of events sent."""
         screen = self.screens.get(session)
         if screen is None:
             return NOT_HERE, 0
@@ -250,14 +263,15 @@ class Hub(Generic[S]):
         return OK, screen.sent
 
     def users_here(self, session: S) -> Mapping[str, int] | None:
-        """How many users are here in each large group of a screen; None if it did not ask for that."""
+        """Return the number of online users in each of a screen's large groups, or None if it did not ask for counts.
+        """
         screen = self.screens.get(session)
         if screen is None or not screen.wants_counts:
             return None
         return {group: self._users_here[group] for group in screen.topics if self._is_large(group)}
 
     def tick(self, now_us: int) -> None:
-        """End the leases that are over, and the time in which messages wait."""
+        """Expire leases, and end the post-failover message delay when it is due."""
         if self._held_until_us is not None:
             is_loaded = len(self._stores) >= QUORUM or now_us >= self._held_until_us + LOADED_WITHIN_US
             if is_loaded and now_us >= self._held_until_us:
@@ -267,22 +281,22 @@ class Hub(Generic[S]):
             if screen.until_us > now_us:
                 return
             self.lost += 1
-            self._end(screen, lost=True)
+            self._remove_screen(screen, lost=True)
 
     def deadline(self) -> int | None:
-        """Boot time in µs at which `tick` or `deliveries` has something to do."""
+        """Return the boot time in µs at which `tick` or `deliveries` next has work to do, or None."""
         if self._waiting:
             return 0
-        silent_us = next((screen.until_us for screen in self.screens.values()), None)
+        expiry_us = next((screen.until_us for screen in self.screens.values()), None)
         if self._held_until_us is None or len(self._stores) < QUORUM:
-            return silent_us
-        return self._held_until_us if silent_us is None else min(silent_us, self._held_until_us)
+            return expiry_us
+        return self._held_until_us if expiry_us is None else min(expiry_us, self._held_until_us)
 
-    def _open(
+    def _add_screen(
         self, who: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
         shown: Mapping[str, int] | None, *, counts: bool = False,
     ) -> None:  # fmt: skip
-        """A screen signs in. Without `shown`, its events are counted from now on."""
+        """Add or refresh a screen and subscribe it to `groups`. Its event counters restart unless this is a retry."""
         person = self.people.setdefault(who, Person())
         screen = self.screens.get(session)
         is_repeated = screen is not None and shown is not None
@@ -293,16 +307,16 @@ class Hub(Generic[S]):
         self.screens.move_to_end(session)
         if person.topics != groups:
             self._subscribe(who, groups)
-            self._tell_groups(person)
+            self._send_groups(person)
         if is_repeated:
             return
         screen.sent = screen.read = 0
         screen.shown, screen.is_told, screen.wants_counts = shown, shown is not None, counts
         if self._held_until_us is None:
-            self._tell_missed(screen)
+            self._send_missed(screen)
 
     def _subscribe(self, who: Principal, groups: Iterable[str]) -> None:
-        """To these topics and no others."""
+        """Replace a person's subscriptions with `groups`."""
         person, wanted = self.people[who], set(groups)
         for group in person.topics - wanted:
             del self.topics[group][who]
@@ -313,8 +327,8 @@ class Hub(Generic[S]):
         person.topics.clear()
         person.topics.update(wanted)
 
-    def _end(self, screen: Screen[S], *, lost: bool = False) -> None:
-        """A screen is gone, and with their last one its person."""
+    def _remove_screen(self, screen: Screen[S], *, lost: bool = False) -> None:
+        """Remove a screen, and its person too if it was their last one."""
         who, person = screen.who, self.people[screen.who]
         del self.screens[screen.session], person.screens[screen.session]
         if person.screens:
@@ -328,20 +342,22 @@ class Hub(Generic[S]):
     # -- publishing
 
     def publish(self, who: Principal, message: Publish, now: Instant) -> int | None:
-        """OP2 and OP6: to every screen that is subscribed to the group now. Gives how many of these are users', without
-        those of censors; None: there is no such group."""
+        """Queue a message (OP2) or advert (OP6) for every screen subscribed to the group.
+
+        Return the number of user screens addressed (censors are not counted), or None if the group does not exist.
+        """
         topic = self.topics.get(message.group)
         if topic is None:
             return None
         self._numbers.add(message.group, message.number)
-        said = {"group": message.group, "number": message.number, "author": who.name, "text": message.text}
+        body = {"group": message.group, "number": message.number, "author": who.name, "text": message.text}
         kind = "ADVERT" if who.kind == ADVERTISER else "MESSAGE"
         screens = [screen for person in topic.values() for screen in person.screens.values()]
-        self._publish({"tipo": kind, **said, "at_us": now.wall_us}, screens, now.boot_us)
+        self._publish({"tipo": kind, **body, "at_us": now.wall_us}, screens, now.boot_us)
         return sum(screen.who.kind == USER for screen in screens)
 
-    def _notify(self, said: Mapping[str, Any], groups: Iterable[str]) -> None:
-        """Tell who came or went, once to each screen in these groups."""
+    def _notify(self, body: Mapping[str, Any], groups: Iterable[str]) -> None:
+        """Queue a presence event once for each screen subscribed to any of `groups`."""
         screens: dict[Screen[S], None] = {}
         for group in groups:
             is_large = self._is_large(group)
@@ -349,39 +365,39 @@ class Hub(Generic[S]):
                 for screen in person.screens.values():
                     if not (is_large and screen.wants_counts):
                         screens[screen] = None
-        self._publish(said, list(screens))
+        self._publish(body, list(screens))
 
-    def _tell_missed(self, screen: Screen[S]) -> None:
-        """Tell a screen that has signed in which groups it is in, and which of their messages it missed."""
+    def _send_missed(self, screen: Screen[S]) -> None:
+        """Send a newly logged-in screen its groups and the numbers of the messages that it missed."""
         shown, screen.shown = screen.shown, None
         if shown is None:
             return
         after = {group: self._numbers.after(group, shown[group]) for group in sorted(screen.topics & shown.keys())}
         numbers = {group: missed for group, missed in after.items() if missed}
         missed = sum(map(len, numbers.values()))
-        self._send({**self._groups(screen.topics), "missed": missed, "numbers": numbers}, [screen])
+        self._send({**self._groups_event(screen.topics), "missed": missed, "numbers": numbers}, [screen])
 
-    def _tell_groups(self, person: Person[S]) -> None:
-        """Tell a person's screens that they are in other groups now. Those that will be told at a release are not."""
-        screens = [one for one in person.screens.values() if one.is_told and one.shown is None]
-        self._send(self._groups(person.topics), screens)
+    def _send_groups(self, person: Person[S]) -> None:
+        """Notify a person's screens of a membership change, except screens still waiting for `_release`."""
+        screens = [screen for screen in person.screens.values() if screen.is_told and screen.shown is None]
+        self._send(self._groups_event(person.topics), screens)
 
-    def _groups(self, topics: Iterable[str]) -> Mapping[str, Any]:
+    def _groups_event(self, topics: Iterable[str]) -> Mapping[str, Any]:
         return {"tipo": "GROUPS", "newest": {group: self._numbers.newest(group) for group in sorted(topics)}}
 
     def _is_large(self, group: str) -> bool:
         return len(self.registry.groups.get(group, ())) > NAMED_MAX
 
-    def _publish(self, said: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
+    def _publish(self, body: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
         self.published += 1
-        self._send(said, screens, asked_us)
+        self._send(body, screens, asked_us)
 
-    def _send(self, said: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
+    def _send(self, body: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
         if screens:
-            self._waiting.append((_Event(said, asked_us), iter(screens)))
+            self._waiting.append((_QueuedEvent(body, asked_us), iter(screens)))
 
     def deliveries(self) -> Iterator[Delivery[S]]:
-        """A turn's portion of what is to be sent, in order."""
+        """Yield up to DELIVERIES_MAX queued deliveries, in order."""
         for _ in range(DELIVERIES_MAX):
             if not self._waiting:
                 return

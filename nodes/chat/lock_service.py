@@ -1,5 +1,7 @@
-"""The process around nodes.chat.locks. It gets an epoch from the manager, and asks regularly whether that is still the
-newest one."""
+"""Lock service process, the I/O layer around nodes.chat.locks.
+
+It obtains an epoch from the manager and regularly confirms that this epoch is still the latest.
+"""
 
 from __future__ import annotations
 
@@ -28,82 +30,78 @@ REGISTER_US: Final = 1_000_000
 
 
 class Replaced(EsError):
-    """Another lock service has taken this one's place. One sentence."""
+    """A lock service with a later epoch has started, so this one must exit."""
 
     code = "REPLACED"
 
 
 class LockService(Service):
-    """See Service."""
+    """Serve Lock, Hold and Unlock requests."""
 
     door = LOCKS
 
     def __init__(self, around: Surroundings) -> None:
-        self._around = around
+        self._env = around
         self._answer = around.reception.answer
         self._locks: Locks[Asked] = Locks()
-        self._life = secrets.token_hex(8)
+        self._run_id = secrets.token_hex(8)
         self._ask_us = self._register_us = 0
         for server in around.config.servers:
             around.lines.call(principals.server(server.name), server.requests, self._on_manager)
         around.lines.call(BINDER, around.config.part("binder").endpoint, self._on_binder)
 
     def on_request(self, asked: Asked, now: Instant) -> None:
-        """See Service."""
         match asked.request:
             case Lock(group):
-                told = self._locks.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
-                if told is not None:
-                    self._tell(told)
+                answer = self._locks.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
+                if answer is not None:
+                    self._reply(answer)
             case Hold(group, number):
                 self._answer(asked, self._locks.hold(group, asked.who, number, now.boot_us))
             case _:
                 self._answer(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
 
     def on_turn(self, now: Instant) -> None:
-        """See Service."""
-        for told in self._locks.tick(now.boot_us):
-            self._tell(told)
+        """Answer waiting requests, obtain or confirm the epoch, and register with the binder."""
+        for answer in self._locks.tick(now.boot_us):
+            self._reply(answer)
         if now.boot_us >= self._ask_us:
             self._ask_us = now.boot_us + CONFIRM_US
-            request = Confirm() if self._locks.epoch else BeginEpoch(self._life)
-            for server in self._around.config.servers:
-                self._around.lines.ask(principals.server(server.name), request, now)
+            request = Confirm() if self._locks.epoch else BeginEpoch(self._run_id)
+            for server in self._env.config.servers:
+                self._env.lines.ask(principals.server(server.name), request, now)
         if self._locks.epoch and now.boot_us >= self._register_us:
             self._register_us = now.boot_us + REGISTER_US
-            self._around.lines.ask(BINDER, Register(self._around.own.endpoint, self._locks.epoch), now)
+            self._env.lines.ask(BINDER, Register(self._env.own.endpoint, self._locks.epoch), now)
 
     def deadline(self) -> int:
-        """See Service."""
         waiting_us = self._locks.deadline()
         return self._ask_us if waiting_us is None else min(waiting_us, self._ask_us)
 
     def facts(self) -> Mapping[str, int]:
-        """See Service."""
         return {"lock_epoch": self._locks.epoch, "locks_held": len(self._locks.held)}
 
     def metrics(self) -> Iterator[Metric]:
-        """See Service."""
-        asked_for = CounterMetricFamily("chat_locks", "Locks that were asked for, by answer.", labels=["code"])
-        asked_for.add_metric([OK], self._locks.given)
-        asked_for.add_metric([BUSY], self._locks.refused)
-        yield asked_for
+        requests = CounterMetricFamily("chat_locks", "Lock requests, by reply code.", labels=["code"])
+        requests.add_metric([OK], self._locks.given)
+        requests.add_metric([BUSY], self._locks.refused)
+        yield requests
 
-    def _tell(self, told: LockAnswer[Asked]) -> None:
-        self._answer(told.waiter, told.code, **({"number": told.number} if told.code == OK else {}))
+    def _reply(self, answer: LockAnswer[Asked]) -> None:
+        self._answer(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
 
-    def _on_manager(self, said: Mapping[str, Any], now: Instant) -> None:
-        """The server that leads says which service is the newest one. Raises Replaced if it is another."""
-        epoch = said.get("epoch")
-        if said.get("code") != OK or not isinstance(epoch, int):
+    def _on_manager(self, reply: Mapping[str, Any], now: Instant) -> None:
+        """Handle the manager's reply with the latest epoch. Raises Replaced if it is later than this service's."""
+        epoch = reply.get("epoch")
+        if reply.get("code") != OK or not isinstance(epoch, int):
             return
         if not self._locks.epoch:
             self._locks.begin(epoch, now.boot_us)
-            logger().info("lock service began", epoch=epoch)
+            logger().info("lock service obtained its epoch", epoch=epoch)
         if epoch > self._locks.epoch:
-            raise Replaced(f"{self._around.own.name} was replaced by a later lock service")
-        self._locks.confirm(asked_us(said))
+            raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")
+        self._locks.confirm(asked_us(reply))
 
-    def _on_binder(self, said: Mapping[str, Any], now: Instant) -> None:
-        if said.get("code") == OVERTAKEN:
-            raise Replaced(f"{self._around.own.name} was replaced by a later lock service")
+    def _on_binder(self, reply: Mapping[str, Any], now: Instant) -> None:
+        if reply.get("code") == OVERTAKEN:
+            raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")

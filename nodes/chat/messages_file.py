@@ -1,6 +1,6 @@
-"""A store's copy of the messages: one SQLite file, and the thread that reads and writes it.
+"""A store's SQLite database of messages, and the thread that accesses it.
 
-The loop never waits for the disk. What waits together is made durable in one transaction.
+The event loop never waits for the disk. Jobs that are queued together are committed in one transaction.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from nodes.chat.wire import CONFLICT, OK
 
 FILE: Final = "messages.sqlite"
 FORMAT: Final = 1
-"""Stands in the file as its `user_version`."""
+"""File format version, stored as SQLite's `user_version`."""
 
 PAGE_BYTES_MAX: Final = 32 << 10
-"""Of texts in one answer: all of it fits one message."""
+"""Maximum total size of the texts in one reply, so that the reply fits in one network message."""
 
 PAGE_RECORDS_MAX: Final = 500
 RECENT_MAX: Final = 2_000
-"""Messages whose numbers are told to a new manager."""
+"""Maximum number of recent message numbers sent to a new manager."""
 
 _SCHEMA: Final = f"""
 CREATE TABLE message (
@@ -40,13 +40,13 @@ PRAGMA user_version = {FORMAT};
 
 
 class StoreFailed(EsError):
-    """A store's disk or file cannot be used. One sentence."""
+    """A store's database file cannot be opened, read or written."""
 
     code = "LOG_WRITE_FAILED"
 
 
 class Record(NamedTuple):
-    """One message. Group, number and author are its name."""
+    """A stored message, identified by its group, number and author."""
 
     group: str
     number: int
@@ -56,7 +56,10 @@ class Record(NamedTuple):
 
 
 class Page(NamedTuple):
-    """Some records in order, and the place or number of the last; `is_all`: there are no more."""
+    """One page of query results.
+
+    `last` is the arrival position or message number of the last record. `is_all` is True on the final page.
+    """
 
     records: Sequence[Record]
     last: int
@@ -68,11 +71,14 @@ Done: TypeAlias = Callable[[Any], None]
 
 
 class MessagesFile:
-    """Used by one thread at a time. `file` is drawn when the file is made: one that was made anew has other places.
-    `messages` counts what is in it."""
+    """The message database. Only one thread may use it at a time.
+
+    `file` is a random id assigned when the database is created; arrival positions are only meaningful together with it.
+    `messages` is the number of stored messages.
+    """
 
     def __init__(self, directory: Path, cluster_id: str) -> None:
-        """Raises StoreFailed."""
+        """Open or create the database in `directory`. Raises StoreFailed."""
         self._path = directory / FILE
         try:
             self._sql = sqlite3.connect(self._path, isolation_level=None, check_same_thread=False)
@@ -88,23 +94,25 @@ class MessagesFile:
         except sqlite3.Error as error:
             raise self.failure(error) from None
         if version not in (0, FORMAT):
-            raise StoreFailed(f"{self._path} has format {version}, and this program knows {FORMAT}")
+            raise StoreFailed(f"{self._path} has format {version}, but this version supports only format {FORMAT}")
         if owner != cluster_id:
             raise StoreFailed(f"{self._path} belongs to cluster {owner!r}, not to {cluster_id!r}")
 
     def failure(self, error: Exception) -> StoreFailed:
-        """What to say of an error, and to do about it."""
-        return StoreFailed(f"{self._path}: {error}; without its directory this store is filled anew by the others")
+        """Wrap a database error in a StoreFailed that explains how to recover."""
+        return StoreFailed(
+            f"{self._path}: {error}; remove this store's directory and restart it to refill it from the other stores"
+        )
 
     def do(self, jobs: Iterable[Job]) -> list[Any]:
-        """Do all of it, and make it durable. Raises sqlite3.Error."""
+        """Run jobs in one durable transaction and return their results. Raises sqlite3.Error."""
         self._sql.execute("BEGIN IMMEDIATE")
         found = [job(self) for job in jobs]
         self._sql.execute("COMMIT")
         return found
 
     def add(self, record: Record) -> str:
-        """Keep a message. The same one again is OK, another one under its name a CONFLICT."""
+        """Insert a message. Return OK, also for a duplicate, or CONFLICT if a different message has the same key."""
         added = self._sql.execute('INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) '
                                   "VALUES (?, ?, ?, ?, ?)", record)  # fmt: skip
         if added.rowcount:
@@ -115,15 +123,15 @@ class MessagesFile:
         return OK if known == record[3:] else CONFLICT
 
     def of_group(self, group: str, after: int) -> Page:
-        """A group's messages with a higher number than that."""
+        """Return a page of a group's messages with numbers greater than `after`."""
         return self._page("number", '"group" = ? AND number > ?', (group, after))
 
     def arrived(self, after: int) -> Page:
-        """What came after that place."""
+        """Return a page of the messages that arrived after position `after`."""
         return self._page("place", "place > ?", (after,))
 
     def recent_numbers(self) -> Mapping[str, list[int]]:
-        """The numbers of the last messages, by group; as many as fit one answer."""
+        """Return the numbers of the most recent messages by group, as many as fit in one reply."""
         found: dict[str, list[int]] = {}
         names_bytes = 0
         rows = self._sql.execute(f'SELECT "group", number FROM message ORDER BY place DESC LIMIT {RECENT_MAX}')
@@ -135,18 +143,17 @@ class MessagesFile:
         return found
 
     def copied(self, store: str) -> tuple[str, int]:
-        """How far another store was read: its file, and the place in it."""
+        """Return the database id and arrival position up to which another store has been copied."""
         found = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
         return found or ("", 0)
 
     def copy(self, store: str, file: str, records: Iterable[Record], place: int) -> None:
-        """Keep what another store has, and how far it was read."""
+        """Insert records copied from another store and save the position reached."""
         for record in records:
             self.add(record)
         self._sql.execute("INSERT OR REPLACE INTO copied VALUES (?, ?, ?)", (store, file, place))
 
     def close(self) -> None:
-        """Give the file back."""
         self._sql.close()
 
     def _page(self, order: str, condition: str, values: tuple[Any, ...]) -> Page:
@@ -168,7 +175,7 @@ class MessagesFile:
 
 
 class FileWorker:
-    """Does jobs on the file in a thread. `ready_fd` becomes readable when `finished` has something."""
+    """Run database jobs in a background thread. `ready_fd` becomes readable when `deliver` should be called."""
 
     def __init__(self, file: MessagesFile) -> None:
         self._file = file
@@ -183,17 +190,17 @@ class FileWorker:
 
     @property
     def waiting(self) -> int:
-        """How many jobs wait."""
+        """The number of queued jobs."""
         return len(self._waiting)
 
     def submit(self, job: Job, done: Done) -> None:
-        """Have a job done; `done` is given what came of it, once that is durable, by `deliver`."""
+        """Queue a job. Once it has committed, `deliver` calls `done` with its result."""
         with self._changed:
             self._waiting.append((job, done))
             self._changed.notify()
 
     def deliver(self) -> None:
-        """Tell what is done. Raises StoreFailed."""
+        """Call the callbacks of finished jobs. Raises StoreFailed if a transaction failed."""
         os.eventfd_read(self.ready_fd)
         while self._finished:
             done, found = self._finished.popleft()
@@ -202,7 +209,7 @@ class FileWorker:
             raise self._failure
 
     def close(self) -> None:
-        """Finish what waits."""
+        """Finish the queued jobs, stop the thread and close the database."""
         with self._changed:
             self._is_stopping = True
             self._changed.notify()

@@ -1,5 +1,7 @@
-"""The processes of a chat that are no servers: the binder, a lock service or a store. Each is a `Service` with one
-port."""
+"""Base class and I/O layer for the auxiliary chat services: the binder, lock services and stores.
+
+Each runs as a process with one listening socket.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,7 @@ from nodes.transport.reopening import reopen
 
 
 class Surroundings(NamedTuple):
-    """What a service works with: the configuration, its own part of it, connections to others, and its clients."""
+    """Dependencies of a service: cluster and service configuration, event loop, outgoing connections and clients."""
 
     config: ClusterConfig
     own: PartConfig
@@ -41,83 +43,85 @@ class Surroundings(NamedTuple):
 
 
 class Service:
-    """One kind of part. All but `facts` and `metrics` is called in the loop and must not block."""
+    """Base class of auxiliary services.
+
+    All methods except `facts` and `metrics` are called in the event loop and must not block.
+    """
 
     door: str
-    """Its name in nodes.chat.roles."""
+    """Name of the service's listening socket in nodes.chat.roles."""
 
     def on_request(self, asked: Asked, now: Instant) -> None:
-        """A request that its sender may make. Answer it through the reception, now or later."""
+        """Handle an authorized request. Reply now or later with `Reception.answer`."""
         raise NotImplementedError
 
     def on_turn(self, now: Instant) -> None:
-        """Act on time."""
+        """Run periodic work at the end of a loop iteration."""
 
     def deadline(self) -> int | None:
-        """Boot time in µs at which a turn is wanted at the latest; None: no wish."""
+        """Return the boot time in µs by which `on_turn` must be called, or None if there is no deadline."""
         return None
 
     def facts(self) -> Mapping[str, int]:
-        """Figures for /status and /metrics. Called from another thread: only read."""
+        """Return gauge values for /status and /metrics. Called from another thread, so it must not modify state."""
         return {}
 
     def metrics(self) -> Iterable[Metric]:
-        """What Prometheus is told besides. Called as `facts` is."""
+        """Return additional Prometheus metrics. Called from another thread, so it must not modify state."""
         return ()
 
     def close(self) -> None:
-        """The process ends."""
+        """Release resources before the process exits."""
 
 
 class PartShell(Collector):
-    """A service with its door; a `Participant` of the loop, and its metrics."""
+    """Run a service as an event loop `Participant`: own its listening socket and export its metrics."""
 
     def __init__(
         self, around: Surroundings, service: Service, context: sockets.Context, authenticator: Authenticator
     ) -> None:
-        self._around, self._service = around, service
+        self._env, self._service = around, service
         self._context, self._authenticator = context, authenticator
         self.doors: list[Door] = []
         self._open()
 
     def deadline(self) -> int | None:
-        """See Participant."""
-        wished_us = self._service.deadline()
-        others_us = min(self._around.lines.deadline(), self._authenticator.deadline())
-        return others_us if wished_us is None else min(wished_us, others_us)
+        service_us = self._service.deadline()
+        others_us = min(self._env.lines.deadline(), self._authenticator.deadline())
+        return others_us if service_us is None else min(service_us, others_us)
 
     def on_turn(self, now: Instant) -> None:
-        """See Participant."""
         self._service.on_turn(now)
-        self._around.lines.tick(now)
+        self._env.lines.tick(now)
         if self._authenticator.tick(now):
-            reopen(self._around.loop, self.close, self._open)
+            reopen(self._env.loop, self.close, self._open)
 
     def close(self) -> None:
-        """Give the port back."""
+        """Close the listening socket."""
         while self.doors:
             self.doors.pop().close()
 
     def _open(self) -> None:
-        name, endpoint, loop = self._service.door, self._around.own.endpoint, self._around.loop
+        name, endpoint, loop = self._service.door, self._env.own.endpoint, self._env.loop
         router = sockets.request_router(self._context, endpoint, self._authenticator.security, name)
         self.doors.append(Door(name, router, self._authenticator, loop, self._context, self._on_ready))
 
     def _on_ready(self, now: Instant) -> None:
-        for asked in self._around.reception.requests(now):
+        for asked in self._env.reception.requests(now):
             self._service.on_request(asked, now)
 
     def status(self) -> dict[str, Any]:
-        """The object of /status."""
-        own, cluster_id = self._around.own, self._around.config.cluster_id
+        """Return the JSON object served at /status."""
+        own, cluster_id = self._env.own, self._env.config.cluster_id
         identity = {"kind": "part", "name": own.name, "cluster_id": cluster_id, "pid": os.getpid()}
         return {**identity, "key": self._authenticator.key, "endpoint": own.endpoint, **self._service.facts()}
 
     def collect(self) -> Iterator[Metric]:
-        """For Prometheus."""
+        """Yield the Prometheus metrics of this process."""
         for name, value in self._service.facts().items():
-            gauge = GaugeMetricFamily(f"chat_{name}", f"What a {self._around.who.kind} has.", labels=["node"])
-            gauge.add_metric([self._around.own.name], value)
+            description = f"Current value of {name} in this {self._env.who.kind} process."
+            gauge = GaugeMetricFamily(f"chat_{name}", description, labels=["node"])
+            gauge.add_metric([self._env.own.name], value)
             yield gauge
         yield from self._service.metrics()
-        yield ignored_family(self._around.reception.ignored().items())
+        yield ignored_family(self._env.reception.ignored().items())

@@ -1,6 +1,7 @@
-"""The roles of a chat as its people use them: U (User), C (Censor) and A (Advertiser), each with its operations.
+"""Client classes for the three chat roles: User, Censor and Advertiser (U, C and A in docs/exercise.md).
 
-Users and advertisers write in the same steps: lock the group, store the message, publish it, unlock the group.
+Users and advertisers send a message in the same steps: lock the group, store the message, publish it, unlock the group.
+OP1 to OP6 are the exercise's names for login, send, logout, follow, stop following and advertise.
 """
 
 from __future__ import annotations
@@ -22,36 +23,36 @@ from nodes.keys.principals import Principal
 
 RENEW_S: Final = 2.0
 AWAY_S: Final = 0.1
-"""Between two attempts to reach a manager that does not answer; each attempt waits for an answer besides."""
+"""Delay between attempts to reach an unresponsive manager, in addition to each attempt's timeout."""
 
 HOLD_S: Final = 0.5
 READ_MAX: Final = 64
-"""So many events are read before the manager is told, which lets four times as many wait."""
+"""Number of events after which the client acknowledges early. The manager allows four times as many unacknowledged."""
 
 SEEN_MAX: Final = 1_000
-"""Messages whose names are remembered: a repeated one is shown once."""
+"""Number of recent messages remembered to suppress duplicates."""
 
 HELD_WITHIN_S: Final = 4.5
-"""How long a lock is waited for. A new lock service gives none for three seconds."""
+"""Timeout for acquiring a lock. It covers the three seconds in which a new lock service grants none."""
 
 PUBLISHED_WITHIN_S: Final = 6.0
-"""Enough for another server to take over as the manager."""
+"""Timeout for publishing a message. It covers a manager failover."""
 
 
 class Event(NamedTuple):
-    """What a screen shows. `kind` is one of these:
+    """An event delivered to a client. `said` holds its fields, and `kind` is one of:
 
-    - MESSAGE and ADVERT, with `group`, `number`, `author`, `text` and `at_us`. The first three name a message.
-    - HERE and GONE, with `user`.
-    - MISSED, with `count`: so many messages were not shown. After a sign-in also with their `numbers`, by group.
-    - AWAY and BACK: the chat does not answer, and answers again.
-    - REPLACED: no manager says so any more.
+    - MESSAGE and ADVERT, with `group`, `number`, `author`, `text` and `at_us`. The first three identify a message.
+    - HERE and GONE, with `user`: a user came online or went offline.
+    - MISSED, with `count`: messages were not delivered. After a login it also has their `numbers`, by group.
+    - AWAY and BACK: the connection to the manager was lost or restored.
+    - REPLACED: no longer sent by current managers.
 
-    A screen that signed in with `shown` gets two more:
+    A client that logged in with `shown` receives two more:
 
-    - GROUPS, with `shown`: the groups that it sees, each with the number of its last message. It comes after every
-      sign-in, and when the user was put into a group or taken out.
-    - PRESENT, with `here`: how many users are in each of its large groups. Only small groups have HERE and GONE then.
+    - GROUPS, with `shown`: its groups, each with the number of the last message. Sent after every login and whenever
+      the user joins or leaves a group.
+    - PRESENT, with `here`: the number of online users in each large group. HERE and GONE then cover only small groups.
     """
 
     kind: str
@@ -62,7 +63,7 @@ OnEvent = Callable[[Event], None]
 
 
 class Message(NamedTuple):
-    """A message that has got its number."""
+    """A message that has been assigned a number."""
 
     group: str
     number: int
@@ -71,7 +72,10 @@ class Message(NamedTuple):
 
 
 class NotKnown(Failed):
-    """A message may have been sent, or not. `Writer.send_again` sends the same `message`: no screen shows it twice."""
+    """It is unknown whether a message was sent.
+
+    Pass `message` to `Writer.send_again` to retry; recipients see it only once.
+    """
 
     def __init__(self, message: Message, failed: Failed) -> None:
         super().__init__(wire.NOT_KNOWN, failed.reason or failed.code)
@@ -79,36 +83,39 @@ class NotKnown(Failed):
 
 
 class Writer:
-    """Sends messages to groups, one at a time."""
+    """Send messages to groups, one at a time."""
 
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
         self._storage = Storage(caller)
-        self._one_at_a_time = asyncio.Lock()
+        self._send_lock = asyncio.Lock()
         self._unlocking: asyncio.Task[None] | None = None
 
     async def send(self, group: str, text: str) -> int:
-        """Keep a message in the storage and show it to everyone who is connected to the group. Gives on how many
-        screens it is. Raises NotKnown if it may have been sent, Failed if it was not."""
+        """Store a message and deliver it to everyone connected to the group.
+
+        Return the number of user screens that it was sent to. Raises NotKnown if it may have been sent, Failed if it
+        was not.
+        """
         text = text.replace("\r\n", "\n").strip()
         if fault := wire.text_fault(text):
             raise Failed(wire.INVALID, fault)
         async with self._locked(group) as number:
             message = Message(group, number, text, time.time_ns() // 1_000)
             try:
-                return await self._carry_out(message)
+                return await self._store_and_publish(message)
             except Failed as failed:
-                raise _fate(message, failed) from None
+                raise _send_error(message, failed) from None
 
     async def send_again(self, message: Message) -> int:
-        """Send the message of a NotKnown. Gives and raises what `send` does."""
+        """Retry the message of a NotKnown error. Return and raise as `send` does."""
         try:
             async with self._locked(message.group):
-                return await self._carry_out(message)
+                return await self._store_and_publish(message)
         except Failed as failed:
-            raise _fate(message, failed) from None
+            raise _send_error(message, failed) from None
 
-    async def _carry_out(self, message: Message) -> int:
+    async def _store_and_publish(self, message: Message) -> int:
         group, number, text, sent_us = message
         await self._storage.write(group, number, text, sent_us)
         answer = await self._caller.ask(MANAGER, Publish(group, number, text), PUBLISHED_WITHIN_S)
@@ -117,57 +124,57 @@ class Writer:
 
     @asynccontextmanager
     async def _locked(self, group: str) -> AsyncIterator[int]:
-        """Nobody else writes to the group meanwhile. Gives the lock's number."""
-        async with self._one_at_a_time:
+        """Hold the group's write lock for the duration of the context, and yield the lock's number."""
+        async with self._send_lock:
             number: int = (await self._caller.ask(LOCKS, Lock(group), HELD_WITHIN_S))["number"]
-            holding = asyncio.create_task(self._hold(group, number))
+            holding = asyncio.create_task(self._renew_lock(group, number))
             try:
                 yield number
             finally:
                 holding.cancel()
-                self._unlocking = asyncio.create_task(self._unlock(group, number))  # nobody waits for that
+                self._unlocking = asyncio.create_task(self._unlock(group, number))  # unlock in the background
 
     async def _unlock(self, group: str, number: int) -> None:
         with suppress(Failed):
             await self._caller.ask(LOCKS, Unlock(group, number), HOLD_S)
 
-    async def _hold(self, group: str, number: int) -> None:
+    async def _renew_lock(self, group: str, number: int) -> None:
         while True:
             await asyncio.sleep(HOLD_S)
             with suppress(Failed):
                 await self._caller.ask(LOCKS, Hold(group, number), HOLD_S)
 
     async def close(self) -> None:
-        """Finish what is under way."""
+        """Wait for the pending unlock and store writes."""
         if self._unlocking is not None:
             await self._unlocking
         await self._storage.close()
 
 
-def _fate(message: Message, failed: Failed) -> Failed:
-    """A failure that may pass leaves open what became of the message."""
+def _send_error(message: Message, failed: Failed) -> Failed:
+    """Convert a transient failure to NotKnown, because the message may have been sent anyway."""
     return NotKnown(message, failed) if failed.may_pass else failed
 
 
 class Screen:
-    """Is subscribed to groups: tells the manager every RENEW_S that it is still here."""
+    """A client's subscription to groups. It renews its lease with the manager every RENEW_S."""
 
     def __init__(self, config: ClusterConfig, who: Principal, sockets: Sockets, on_event: OnEvent) -> None:
-        self.caller = Caller(config, who, sockets, self._hear)
+        self.caller = Caller(config, who, sockets, self._on_push)
         self.shown: dict[str, int] = {}
-        """By group, the number of the last message that was shown. Whoever signs in with it is told what came since."""
+        """Number of the last message shown, by group. It is sent at login to find out which messages were missed."""
 
         self._on_event = on_event
         self._wants_groups = False
-        self._counted = self._told = 0
+        self._received = self._acknowledged = 0
         self._here: Mapping[str, int] = {}
         self._seen: OrderedDict[tuple[str, int, str], None] = OrderedDict()
-        self._has_read_much = asyncio.Event()
+        self._ack_due = asyncio.Event()
         self._renewing: asyncio.Task[None] | None = None
         self._subscription: Any = None
 
     async def subscribe(self, request: Any) -> Sequence[str]:
-        """Sign in, and stay. Gives the groups. Raises Failed."""
+        """Send a Login or Follow request and keep the subscription alive. Return the groups. Raises Failed."""
         self._wants_groups = request.shown is not None
         self.shown = self.shown or dict(request.shown or {})
         groups = await self._sign_in(request)
@@ -177,13 +184,13 @@ class Screen:
         return groups
 
     async def _sign_in(self, request: Any) -> Sequence[str]:
-        self._counted = self._told = 0  # now: the first event may be read before the answer is taken up
+        self._received = self._acknowledged = 0  # reset first: an event may be handled before the reply is
         answer = await self.caller.ask(MANAGER, request._replace(shown=dict(self.shown)))
         groups: Sequence[str] = answer["groups"]
         return groups
 
     async def unsubscribe(self, request: Any) -> None:
-        """Sign out: what comes from now on is not missed. Raises Failed."""
+        """End the subscription. Later messages will not be reported as missed. Raises Failed."""
         self.shown = {}
         if self._renewing is not None:
             self._renewing.cancel()
@@ -191,20 +198,20 @@ class Screen:
             await self.caller.ask(MANAGER, request)
 
     async def _renew(self) -> None:
-        """Until it is cancelled."""
+        """Renew the lease until cancelled, logging in again if it was lost."""
         is_away = False
         while True:
             with suppress(TimeoutError):
                 async with asyncio.timeout(AWAY_S if is_away else RENEW_S):
-                    await self._has_read_much.wait()
-            self._has_read_much.clear()
+                    await self._ack_due.wait()
+            self._ack_due.clear()
             try:
-                self._told = self._counted
-                answer = await self.caller.ask(MANAGER, Renew(self._told))
-                self._show_here(answer.get("here", {}))
+                self._acknowledged = self._received
+                answer = await self.caller.ask(MANAGER, Renew(self._acknowledged))
+                self._update_presence(answer.get("here", {}))
             except Failed as failed:
                 if failed.code == wire.NOT_HERE:
-                    is_away = not await self._return()
+                    is_away = not await self._resubscribe()
                 elif not is_away:
                     is_away = True
                     self._on_event(Event("AWAY", {}))
@@ -213,8 +220,8 @@ class Screen:
                 is_away = False
                 self._on_event(Event("BACK", {}))
 
-    async def _return(self) -> bool:
-        """Another manager leads, or this screen was silent for long: sign in again."""
+    async def _resubscribe(self) -> bool:
+        """Log in again after a manager failover or an expired lease. Return whether that succeeded."""
         request = self._subscription
         try:
             await self._sign_in(request._replace(again=True) if isinstance(request, Login) else request)
@@ -223,53 +230,53 @@ class Screen:
         self._on_event(Event("BACK", {}))
         return True
 
-    def _hear(self, said: Said, number: int) -> None:
-        self._counted = number
-        if self._counted - self._told >= READ_MAX:
-            self._has_read_much.set()
-        kind = said.get("tipo", "")
+    def _on_push(self, fields: Said, number: int) -> None:
+        self._received = number
+        if self._received - self._acknowledged >= READ_MAX:
+            self._ack_due.set()
+        kind = fields.get("tipo", "")
         if kind == "GROUPS":
-            self._hear_groups(said)
+            self._on_groups(fields)
             return
-        if "number" in said:
-            name = said["group"], said["number"], said["author"]
+        if "number" in fields:
+            name = fields["group"], fields["number"], fields["author"]
             if name in self._seen:
                 return
-            self.shown[said["group"]] = said["number"]
+            self.shown[fields["group"]] = fields["number"]
             self._seen[name] = None
             if len(self._seen) > SEEN_MAX:
                 self._seen.popitem(last=False)
-        self._on_event(Event(kind, said))
+        self._on_event(Event(kind, fields))
 
-    def _hear_groups(self, said: Said) -> None:
-        """This screen has signed in, and may have missed messages; or its user is in other groups now."""
-        newest, missed = said["newest"], said.get("missed")
+    def _on_groups(self, fields: Said) -> None:
+        """Handle a GROUPS event, which follows a login (and may report missed messages) or a membership change."""
+        newest, missed = fields["newest"], fields.get("missed")
         if missed is None:
             self.shown = {group: self.shown.get(group, number) for group, number in newest.items()}
         else:  # 0: the manager knows of no message
             self.shown = {group: number or self.shown.get(group, 0) for group, number in newest.items()}
         if missed:
-            self._on_event(Event("MISSED", {"count": missed, "numbers": said.get("numbers", {})}))
+            self._on_event(Event("MISSED", {"count": missed, "numbers": fields.get("numbers", {})}))
         if self._wants_groups:
             self._on_event(Event("GROUPS", {"shown": dict(self.shown)}))
 
-    def _show_here(self, here: Mapping[str, int]) -> None:
+    def _update_presence(self, here: Mapping[str, int]) -> None:
         if here != self._here:
             self._here = here
             self._on_event(Event("PRESENT", {"here": here}))
 
     async def close(self) -> None:
-        """End the connections. A screen that has not signed out is gone when its lease is over."""
+        """Close the connections. Without `unsubscribe`, the manager drops the screen when its lease expires."""
         if self._renewing is not None:
             self._renewing.cancel()
         await self.caller.close()
 
 
 class User:
-    """U."""
+    """Chat client that receives the messages of a user's groups and sends messages with `send` (OP2)."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
-        """Raises KeysError."""
+        """Load the user's keys. Raises KeysError."""
         self._screen = Screen(config, Principal(USER, name), sockets, on_event)
         self.caller = self._screen.caller
         self._writer = Writer(self.caller)
@@ -279,53 +286,58 @@ class User:
 
     @property
     def shown(self) -> Mapping[str, int]:
-        """By group, the number of the last message that this screen has shown."""
+        """Number of the last message that this client has shown, by group."""
         return self._screen.shown
 
     async def login(self, shown: Mapping[str, int] | None = None) -> Sequence[str]:
-        """OP1. Gives the user's groups. OP2 is `send`. Raises Failed.
+        """Log in (OP1) and return the user's groups. Raises Failed.
 
-        `shown` is what another User has shown on the same screen, or empty: see Event."""
+        To resume an earlier session on the same screen, pass that User's `shown`. Any mapping, even an empty one,
+        enables the GROUPS and PRESENT events (see Event).
+        """
         return await self._screen.subscribe(Login(shown=shown, counts=shown is not None))
 
     async def logout(self) -> None:
-        """OP3. Raises Failed."""
+        """Log out (OP3). Raises Failed."""
         await self._screen.unsubscribe(Logout())
 
     async def members(self, group: str) -> Said:
-        """Who is in one of the user's groups (`members`, of `count`), and who of them is `here`. Raises Failed."""
+        """Return the `members`, their `count` and those online (`here`) for one of the user's groups. Raises Failed."""
         return await self.caller.ask(MANAGER, ShowGroup(group))
 
     async def close(self) -> None:
-        """End the connections. A user who has not logged out is gone when the lease is over."""
+        """Close the connections. Without `logout`, the user goes offline when the lease expires."""
         await self._writer.close()
         await self._screen.close()
 
 
 class Censor:
-    """C. Sees what is said, and writes down what should not have been."""
+    """Chat client for a moderator, who reads the messages of one group at a time."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
-        """Raises KeysError."""
+        """Load the censor's keys. Raises KeysError."""
         self._screen = Screen(config, Principal(CENSOR, name), sockets, on_event)
         self.caller = self._screen.caller
         self.groups = self.caller.groups
         self.close = self._screen.close
 
     async def follow(self, group: str, shown: Mapping[str, int] | None = None) -> None:
-        """OP4. `shown` is as in User.login. Raises Failed, with FOLLOWING if this screen follows another group."""
+        """Start following a group (OP4). `shown` is as in `User.login`.
+
+        Raises Failed, with code FOLLOWING if this client already follows another group.
+        """
         await self._screen.subscribe(Follow(group, shown))
 
     async def stop(self) -> None:
-        """OP5. Raises Failed."""
+        """Stop following the group (OP5). Raises Failed."""
         await self._screen.unsubscribe(Unfollow())
 
 
 class Advertiser:
-    """A. OP6 is `send`."""
+    """Chat client that sends adverts to any group with `send` (OP6)."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets) -> None:
-        """Raises KeysError."""
+        """Load the advertiser's keys. Raises KeysError."""
         self.caller = Caller(config, Principal(ADVERTISER, name), sockets)
         self._writer = Writer(self.caller)
         self.send = self._writer.send
@@ -333,6 +345,6 @@ class Advertiser:
         self.groups = self.caller.groups
 
     async def close(self) -> None:
-        """Finish what is under way, and end the connections."""
+        """Wait for pending writes and close the connections."""
         await self._writer.close()
         await self.caller.close()

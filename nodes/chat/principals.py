@@ -1,4 +1,4 @@
-"""The principals of a chat.
+"""Principals (authenticated identities) of a chat cluster.
 
     user:ana   censor:eva   advertiser:libreria   binder   lock:a   store:1   server:a   witness   operator:local
 """
@@ -13,7 +13,7 @@ from nodes.keys.principals import NODES, PEOPLE, Kind, Kinds, Principal, is_pers
 
 USER, CENSOR, ADVERTISER = "user", "censor", "advertiser"
 PERSONS: Final = (USER, CENSOR, ADVERTISER)
-"""The kinds of people."""
+"""Principal kinds that represent chat participants."""
 
 LOCK, STORE = "lock", "store"
 BINDER: Final = Principal("binder")
@@ -29,7 +29,7 @@ KINDS: Final[Kinds] = {
 
 
 def part(name: str) -> Principal:
-    """The principal of a part of the configuration: `store-1` is `store:1`."""
+    """Return the principal of a configured service: `store-1` becomes `store:1`."""
     kind, _, own = name.partition("-")
     return Principal(kind, own)
 
@@ -39,5 +39,8 @@ LOCKS: Final = "locks"
 
 
 def service_of(who: Principal) -> str:
-    """The name by which the binder knows a process: there is one manager and one lock service at a time."""
+    """Return the name under which a process registers with the binder.
+
+    All servers share one name and all lock services another, because only one of each is active at a time.
+    """
     return {"server": MANAGER, LOCK: LOCKS}.get(who.kind, f"{who.kind}-{who.name}")

@@ -1,4 +1,4 @@
-"""The processes of a chat: its servers (nodes.replication.server), and its parts."""
+"""Entry points of the chat processes: the manager's servers (nodes.replication.server) and the auxiliary services."""
 
 from __future__ import annotations
 
@@ -33,18 +33,20 @@ _SERVICES: Final[Mapping[str, Callable[[Surroundings], Service]]] = {
 
 
 def run_server(config: ClusterConfig, name: str) -> None:
-    """Run the manager's server of that name until SIGTERM or SIGINT. Raises what nodes.replication.server.run does."""
+    """Run the named manager server until SIGTERM or SIGINT. Raises the same errors as nodes.replication.server.run."""
     server.run(config, name, application(config, config.server(name)))
 
 
 def application(config: ClusterConfig, own: ServerConfig) -> Application:
-    """What the chat brings to that server."""
+    """Return the chat application for the server `own`."""
     return Application(Registry(), partial(ManagerFront, config, own), ROLES)
 
 
 def run_part(config: ClusterConfig, name: str) -> None:
-    """Run the part of that name until SIGTERM or SIGINT. Raises ConfigError, KeysError, TooFewDescriptors, BindFailed,
-    StoreFailed, Replaced, each with one sentence."""
+    """Run the named binder, lock service or store until SIGTERM or SIGINT.
+
+    Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or Replaced.
+    """
     own = config.part(name)
     who = principals.part(name)
     security = security_of(config, who)
@@ -54,7 +56,7 @@ def run_part(config: ClusterConfig, name: str) -> None:
     service = _SERVICES[who.kind](around)
     authenticator = Authenticator(security, loop, context, ROLES, connection_limits(service.door))
     shell = PartShell(around, service, context, authenticator)
-    loop.stop_on_signals()  # before the process can be seen, and ended
+    loop.stop_on_signals()  # before /status answers, since a stop signal may follow immediately
     host, port = http_address(own.http)
     exporter = Exporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
     logger().info(f"{who.kind} started", endpoint=own.endpoint)

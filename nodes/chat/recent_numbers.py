@@ -1,5 +1,7 @@
-"""The numbers of each group's last messages. They tell how many messages a screen missed, also after a change of the
-manager: a new one asks the stores for them."""
+"""Numbers of each group's most recent messages, used to work out which messages a client missed.
+
+After a failover, the new manager reloads them from the stores.
+"""
 
 from __future__ import annotations
 
@@ -7,36 +9,36 @@ from collections.abc import Iterable
 from typing import Final
 
 KEPT_MAX: Final = 500
-"""Numbers of one group. A screen that missed more is told of so many."""
+"""Message numbers kept per group, and so the most missed messages that can be reported for a group."""
 
 
 class RecentNumbers:
-    """By group, in the order in which the messages were published."""
+    """Recent message numbers by group, in order of publication."""
 
     def __init__(self) -> None:
         self._groups: dict[str, dict[int, None]] = {}
 
     def add_stored(self, group: str, numbers: Iterable[int]) -> None:
-        """Add what a store has, in the order of the numbers."""
+        """Merge in numbers loaded from a store, sorting the group's numbers."""
         known = self._groups.get(group, {})
         self._groups[group] = dict.fromkeys(sorted({*known, *numbers})[-KEPT_MAX:])
 
     def add(self, group: str, number: int) -> None:
-        """Add a message that is published now. One that is published again keeps its place."""
+        """Append a newly published message. A republished message keeps its position."""
         known = self._groups.setdefault(group, {})
         known[number] = None
         if len(known) > KEPT_MAX:
             del known[next(iter(known))]
 
     def remove(self, group: str, number: int) -> None:
-        """Forget a message that is still to be published."""
+        """Remove a message that has been stored but not yet published."""
         self._groups.get(group, {}).pop(number, None)
 
     def newest(self, group: str) -> int:
-        """The number of the last message, 0 if there was none."""
+        """Return the number of the group's latest message, or 0 if there is none."""
         return next(reversed(self._groups.get(group, {})), 0)
 
     def after(self, group: str, number: int) -> list[int]:
-        """The messages that came after the one with that number."""
+        """Return the numbers of the messages published after message `number`."""
         known = list(self._groups.get(group, {}))
-        return known[known.index(number) + 1 :] if number in known else [one for one in known if one > number]
+        return known[known.index(number) + 1 :] if number in known else [later for later in known if later > number]

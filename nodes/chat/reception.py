@@ -1,5 +1,4 @@
-"""The checks that every process of a chat makes first: is a message readable, may its sender ask for that, and does the
-sender ask too often?"""
+"""Parse, authorize and rate-limit incoming requests. Every chat process does this before handling a request."""
 
 from __future__ import annotations
 
@@ -18,16 +17,16 @@ from nodes.transport.token_bucket import TokenBucket
 
 REQUESTS_PER_S: Final = 50
 BURST_REQUESTS: Final = 250
-"""Requests of one person: far more than anyone can type. Processes and operators are not counted."""
+"""Per-person rate limit, far above typing speed. Services and operators are exempt."""
 
 PERSONS_MAX: Final = 10_000
-"""Persons with a remembered rate. The one that was silent for longest is forgotten first."""
+"""Maximum number of rate limiters. The least recently used is evicted first."""
 
 _TRUSTED: Final = ("server", "lock", "store", "operator")
 
 
 class Asked(NamedTuple):
-    """One request, and where its answer goes."""
+    """A validated request, with its sender and reply destination."""
 
     session: Session
     who: Principal
@@ -37,20 +36,23 @@ class Asked(NamedTuple):
 
 
 class Reception:
-    """Takes requests from one door. `door_of` gives the door, which may be opened anew. `refused` counts refusals by
-    code, and undelivered answers by reason."""
+    """Receive requests on a listening socket and send the replies.
+
+    `door_of` returns the current listener, which may be reopened. `refused` counts refusals by code and undelivered
+    replies by reason.
+    """
 
     def __init__(self, door_of: Callable[[], Door]) -> None:
-        self._door_of = door_of
+        self._listener = door_of
         self.refused: Counter[str] = Counter(dict.fromkeys((INVALID, FORBIDDEN, BUSY, PEER_GONE, PEER_FULL), 0))
         self._rates: OrderedDict[Principal, TokenBucket] = OrderedDict()
 
     def requests(self, now: Instant) -> Iterator[Asked]:
-        """Requests that their senders may make. All others are refused here."""
-        door = self._door_of()
-        for received in door.messages():
+        """Yield the valid, authorized requests within the rate limit, and refuse all others."""
+        listener = self._listener()
+        for received in listener.messages():
             session = received.session
-            assert session.peer is not None, "a chat is always with keys"
+            assert session.peer is not None, "chat connections must be authenticated"
             who = session.peer.principal
             frames = received.frames
             transaction_id, encoding, request, fault = hear(frames[-1] if len(frames) == 2 and not frames[0] else b"")
@@ -60,32 +62,33 @@ class Reception:
             asked = Asked(session, who, transaction_id, encoding, request)
             if request is None:
                 self.answer(asked, INVALID, reason=fault)
-            elif not ROLES.may_ask(door.name, who, request):
-                door.refuse(session, IDENTITY, verb_of(type(request)))
-                self.answer(asked, FORBIDDEN, reason=f"{who.kind}s may not ask for {verb_of(type(request))} here")
-            elif self._is_flood(who, now.boot_us):
-                self.answer(asked, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second")
+            elif not ROLES.may_ask(listener.name, who, request):
+                verb = verb_of(type(request))
+                listener.refuse(session, IDENTITY, verb)
+                self.answer(asked, FORBIDDEN, reason=f"{who.kind}s may not send {verb} to this service")
+            elif self._is_rate_limited(who, now.boot_us):
+                self.answer(asked, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second; try again later")
             else:
                 yield asked
 
     def answer(self, asked: Asked, code: str, **fields: Any) -> None:
-        """Answer a request."""
+        """Send a reply with `code` and any additional fields."""
         if code in self.refused:
             self.refused[code] += 1
-        told = {"transaction_id": asked.transaction_id, "code": code, **fields}
-        self.send(asked.session, encode_map(told, asked.encoding))
+        reply = {"transaction_id": asked.transaction_id, "code": code, **fields}
+        self.send(asked.session, encode_map(reply, asked.encoding))
 
     def send(self, session: Session, payload: bytes, *more: bytes) -> None:
-        """Send to a session. What cannot be delivered is counted."""
-        why = self._door_of().send(session, b"", payload, *more)
+        """Send a payload to a session, counting it if it cannot be delivered."""
+        why = self._listener().send(session, b"", payload, *more)
         if why is not None:
             self.refused[why] += 1
 
     def ignored(self) -> Mapping[str, int]:
-        """What was refused or not delivered."""
+        """Return the counts of refused requests and undelivered replies."""
         return dict(self.refused)
 
-    def _is_flood(self, who: Principal, now_us: int) -> bool:
+    def _is_rate_limited(self, who: Principal, now_us: int) -> bool:
         if who.kind in _TRUSTED:
             return False
         rate = self._rates.get(who)

@@ -1,4 +1,4 @@
-"""Which requests each kind of principal may make, by door (nodes.transport.roles)."""
+"""Authorization table: the requests that each kind of principal may send to each socket (nodes.transport.roles)."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ from projections.chat.registry import (
 LOCKS: Final = "locks"
 STORES: Final = "stores"
 BINDER: Final = "binder"
-"""The doors of the parts, by kind; that of the manager is REQUESTS."""
+"""Names of the auxiliary services' listening sockets. The manager's is REQUESTS."""
 
-_WRITER: Final = (Lock, Hold, Unlock)
-_EVERYBODY: Final = dict.fromkeys((*PERSONS, "operator", "auditor"), (Lookup,))
+_LOCK_REQUESTS: Final = (Lock, Hold, Unlock)
+_CLIENT_LOOKUPS: Final = dict.fromkeys((*PERSONS, "operator", "auditor"), (Lookup,))
 
 ROLES: Final[Roles] = Roles(
     KINDS,
@@ -56,11 +56,11 @@ ROLES: Final[Roles] = Roles(
             LOCK: (BeginEpoch, Confirm),
         },
         HEARTBEATS: dict.fromkeys(("server", "operator", "auditor"), NOTHING),
-        LOCKS: {USER: _WRITER, ADVERTISER: _WRITER},
+        LOCKS: {USER: _LOCK_REQUESTS, ADVERTISER: _LOCK_REQUESTS},
         STORES: {
             USER: (Store,), ADVERTISER: (Store,), "operator": (Read,), "auditor": (Read,), STORE: (Copy,),
             "server": (Recent,),
         },
-        BINDER: {**_EVERYBODY, "server": (Register,), LOCK: (Register,), STORE: (Register,)},
+        BINDER: {**_CLIENT_LOOKUPS, "server": (Register,), LOCK: (Register,), STORE: (Register,)},
     },
 )

@@ -1,7 +1,7 @@
-"""The storage SA: five copies of every message, and two of them are enough to write or to read (W = R = 2).
+"""Quorum client for the message stores: five replicas, of which two suffice for a read or write (W = R = 2).
 
-With fewer than two there is an error, so it is consistent rather than available (CP). It never waits for more than two
-answers, though 2 + 2 < 5: two stores may not have yet what two others have just taken (PC/EL).
+With fewer than two stores, requests fail, so the storage favors consistency over availability (CP). It never waits for
+more than two replies, so a read can miss a message that two other stores have just accepted (PC/EL).
 """
 
 from __future__ import annotations
@@ -22,50 +22,53 @@ STORES: Final = tuple(f"{STORE}-{number}" for number in range(1, COPIES + 1))
 
 
 class Storage:
-    """One person's access to the five stores."""
+    """Read from and write to the five stores as one principal."""
 
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
-        self._under_way: set[asyncio.Task[Said]] = set()
+        self._in_flight: set[asyncio.Task[Said]] = set()
 
     async def write(self, group: str, number: int, text: str, sent_us: int) -> None:
-        """Done when two stores have it on disk; the others go on. Raises Failed."""
-        await self._first_two(Store(group, number, text, sent_us))
+        """Return once two stores have the message on disk. The other writes continue in the background. Raises Failed.
+        """
+        await self._ask_quorum(Store(group, number, text, sent_us))
 
     async def read(self, group: str, after: int = 0) -> tuple[Sequence[Record], int | None]:
-        """A page of a group's messages with higher numbers than `after`, joined from two stores, and after which number
-        the next page begins; None: this is all. Raises Failed."""
-        pages = await self._first_two(Read(group, after))
+        """Read a page of a group's messages with numbers greater than `after`, merged from two stores.
+
+        Return the records and the `after` value for the next page, which is None on the last page. Raises Failed.
+        """
+        pages = await self._ask_quorum(Read(group, after))
         cut = [page["last"] for page in pages if not page["is_all"]]
-        records = {Record(*one) for page in pages for one in page["records"]}
+        records = {Record(*fields) for page in pages for fields in page["records"]}
         last = min(cut, default=None)
-        return sorted(one for one in records if last is None or one.number <= last), last
+        return sorted(record for record in records if last is None or record.number <= last), last
 
     async def close(self) -> None:
-        """Wait for the copies that are under way; none of them takes longer than WITHIN_S."""
-        await asyncio.gather(*self._under_way, return_exceptions=True)
+        """Wait for the outstanding store requests, each of which takes at most WITHIN_S."""
+        await asyncio.gather(*self._in_flight, return_exceptions=True)
 
-    async def _first_two(self, request: Any) -> list[Said]:
-        """Ask all stores at once. Gives the first answers."""
+    async def _ask_quorum(self, request: Any) -> list[Said]:
+        """Send a request to all stores and return the first QUORUM successful replies."""
         asked = [self._start(self._caller.ask(store, request, WITHIN_S)) for store in STORES]
         answers: list[Said] = []
-        for next_one in asyncio.as_completed(asked):
+        for reply in asyncio.as_completed(asked):
             try:
-                answers.append(await next_one)
+                answers.append(await reply)
             except Failed as failed:
                 if failed.code == CONFLICT:
                     raise
             if len(answers) == QUORUM:
                 return answers
-        raise Failed(NO_QUORUM, f"{len(answers)} of {COPIES} stores answered, and {QUORUM} are needed")
+        raise Failed(NO_QUORUM, f"{len(answers)} of {COPIES} stores answered, but {QUORUM} are needed")
 
-    def _start(self, asking: Coroutine[Any, Any, Said]) -> asyncio.Task[Said]:
-        task = asyncio.create_task(asking)
-        self._under_way.add(task)
-        task.add_done_callback(self._end)
+    def _start(self, request: Coroutine[Any, Any, Said]) -> asyncio.Task[Said]:
+        task = asyncio.create_task(request)
+        self._in_flight.add(task)
+        task.add_done_callback(self._on_done)
         return task
 
-    def _end(self, task: asyncio.Task[Said]) -> None:
-        self._under_way.discard(task)
+    def _on_done(self, task: asyncio.Task[Said]) -> None:
+        self._in_flight.discard(task)
         if not task.cancelled():
-            task.exception()  # a store that fails after two others have answered is none of the caller's business
+            task.exception()  # mark as retrieved: failures after the quorum was reached do not matter

@@ -1,4 +1,4 @@
-"""A store keeps a copy of every message (nodes.chat.messages_file), and gets from the other stores what it lacks."""
+"""Store process: keep a copy of every message (nodes.chat.messages_file) and fetch missing ones from other stores."""
 
 from __future__ import annotations
 
@@ -23,93 +23,88 @@ from nodes.keys.principals import Principal
 from nodes.process.histogram import DISK_BOUNDS_US, Histogram
 
 WAITING_MAX: Final = 256
-"""Jobs that wait for the disk. With more, a store answers BUSY, and other stores keep the message."""
+"""Maximum number of queued database jobs. Beyond it the store replies BUSY, leaving the message to other stores."""
 
 COPY_US: Final = 1_000_000
 
 
 class StoreService(Service):
-    """See Service."""
+    """Serve Store, Read, Copy and Recent requests from the local database."""
 
     door = STORES
 
     def __init__(self, around: Surroundings) -> None:
-        """Raises StoreFailed, LogInUse."""
-        self._around = around
+        """Lock the data directory and open the database. Raises StoreFailed or LogInUse."""
+        self._env = around
         self._answer = around.reception.answer
-        assert around.own.data is not None, "a store has a directory"
+        assert around.own.data is not None, "a store must have a data directory"
         around.own.data.mkdir(parents=True, exist_ok=True)
         self._lock = DirectoryLock(around.own.data)
         self._file = MessagesFile(around.own.data, around.config.cluster_id)
         self._worker = FileWorker(self._file)
         self._writing = Histogram(DISK_BOUNDS_US)
         around.loop.register(self._worker.ready_fd, self._on_done)
-        self._others = [
+        self._peers = [
             principals.part(part.name)
             for part in around.config.parts
             if part.name.startswith(f"{STORE}-") and part != around.own
         ]
         for part in around.config.parts:
             peer = principals.part(part.name)
-            if peer in self._others:
+            if peer in self._peers:
                 around.lines.call(peer, part.endpoint, partial(self._on_copied, peer))
         around.lines.call(BINDER, around.config.part("binder").endpoint, forget)
         self._due_us = 0
 
     def on_request(self, asked: Asked, now: Instant) -> None:
-        """See Service."""
         if self._worker.waiting >= WAITING_MAX:
             self._answer(asked, BUSY)
             return
         match asked.request:
             case Store(group, number, text, sent_us):
                 record = Record(group, number, str(asked.who), text, sent_us)
-                self._worker.submit(lambda file: file.add(record), partial(self._stored, asked, now.boot_us))
+                self._worker.submit(lambda file: file.add(record), partial(self._on_stored, asked, now.boot_us))
             case Read(group, after):
-                self._worker.submit(lambda file: file.of_group(group, after), partial(self._give, asked))
+                self._worker.submit(lambda file: file.of_group(group, after), partial(self._send_page, asked))
             case Copy(after, store):
                 from_place = after if store == self._file.file else 0
-                self._worker.submit(lambda file: file.arrived(from_place), partial(self._give, asked))
+                self._worker.submit(lambda file: file.arrived(from_place), partial(self._send_page, asked))
             case Recent():
-                give = partial(self._answer, asked, OK)
-                self._worker.submit(lambda file: file.recent_numbers(), lambda numbers: give(numbers=numbers))
+                send_reply = partial(self._answer, asked, OK)
+                self._worker.submit(lambda file: file.recent_numbers(), lambda numbers: send_reply(numbers=numbers))
 
     def on_turn(self, now: Instant) -> None:
-        """Register, and ask the others for what is new there."""
+        """Every COPY_US, register with the binder and poll the other stores for new messages."""
         if now.boot_us < self._due_us:
             return
         self._due_us = now.boot_us + COPY_US
-        self._around.lines.ask(BINDER, Register(self._around.own.endpoint), now)
-        for peer in self._others:
-            self._ask(peer, now)
+        self._env.lines.ask(BINDER, Register(self._env.own.endpoint), now)
+        for peer in self._peers:
+            self._request_copy(peer, now)
 
     def deadline(self) -> int:
-        """See Service."""
         return self._due_us
 
     def facts(self) -> Mapping[str, int]:
-        """See Service."""
         return {"messages": self._file.messages, "writes_waiting": self._worker.waiting}
 
     def metrics(self) -> Iterator[Metric]:
-        """See Service."""
         yield HistogramMetricFamily(
-            "chat_write_seconds", "From a message's arrival until it was on the disk.",
+            "chat_write_seconds", "Time from a message's arrival until it is on disk.",
             buckets=self._writing.buckets(), sum_value=self._writing.sum,
         )  # fmt: skip
 
     def close(self) -> None:
-        """See Service."""
-        self._around.loop.unregister(self._worker.ready_fd)
+        self._env.loop.unregister(self._worker.ready_fd)
         self._worker.close()
         self._lock.release()
 
-    def _ask(self, peer: Principal, now: Instant) -> None:
-        """For what came there after what was read there last."""
+    def _request_copy(self, peer: Principal, now: Instant) -> None:
+        """Request the messages that `peer` has received since it was last copied."""
 
         def ask(found: tuple[str, int]) -> None:
             file, place = found
-            self._around.lines.ask(peer, Copy(place, file), now)
+            self._env.lines.ask(peer, Copy(place, file), now)
 
         if self._worker.waiting < WAITING_MAX:
             self._worker.submit(lambda file: file.copied(str(peer)), ask)
@@ -117,18 +112,18 @@ class StoreService(Service):
     def _on_done(self, now: Instant) -> None:
         self._worker.deliver()
 
-    def _stored(self, asked: Asked, asked_us: int, code: str) -> None:
-        self._writing.observe(self._around.loop.clock().boot_us - asked_us)
+    def _on_stored(self, asked: Asked, asked_us: int, code: str) -> None:
+        self._writing.observe(self._env.loop.clock().boot_us - asked_us)
         self._answer(asked, code)
 
-    def _give(self, asked: Asked, page: Page) -> None:
+    def _send_page(self, asked: Asked, page: Page) -> None:
         records = [list(record) for record in page.records]
         self._answer(asked, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
 
-    def _on_copied(self, peer: Principal, said: Mapping[str, Any], now: Instant) -> None:
-        """Keep what another store has; ask for more if there is more."""
-        if said.get("code") != OK or not said["records"]:
+    def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: Instant) -> None:
+        """Save a page of messages from another store, and request the next page if there is one."""
+        if reply.get("code") != OK or not reply["records"]:
             return
-        records, store, last = [Record(*one) for one in said["records"]], said["store"], said["last"]
+        records, store, last = [Record(*fields) for fields in reply["records"]], reply["store"], reply["last"]
         job: Job = lambda file: file.copy(str(peer), store, records, last)  # noqa: E731
-        self._worker.submit(job, lambda _: None if said["is_all"] else self._ask(peer, now))
+        self._worker.submit(job, lambda _: None if reply["is_all"] else self._request_copy(peer, now))

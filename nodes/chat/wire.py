@@ -1,7 +1,8 @@
-"""What is said in a chat, as types (docs/messages.md).
+"""Message types, validation and encoding of the chat protocol (docs/messages.md).
 
-A message is one map, in msgpack or JSON. `tipo` says which request it is, `transaction_id` links its answer to it. An
-answer has `code`, OK or why not. A message without `transaction_id` is an event.
+A message is one map, encoded as msgpack or JSON. In a request, `tipo` is the request type and `transaction_id` matches
+the reply to it. A reply has a `code`, which is OK or an error code. A message without `transaction_id` is a pushed
+event.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ from projections.chat.registry import (
 MESSAGE_CHARS_MAX: Final = 2_000
 NUMBER_MAX: Final = (1 << 63) - 1
 EPOCH_NUMBERS: Final = 1 << 32
-"""Numbers of messages rise from one lock service to the next: each has so many of its own."""
+"""Size of the range of message numbers reserved for each lock service epoch, so numbers rise across failovers."""
 
 QUORUM: Final = 2
-"""Stores that are enough to write or to read."""
+"""Number of stores required for a read or write."""
 
 OK: Final = "OK"
 INVALID: Final = "INVALID"
@@ -52,11 +53,13 @@ NOT_KNOWN: Final = "NOT_KNOWN"
 
 
 class Login(NamedTuple):
-    """OP1. `again`: the manager that this screen had signed in with is gone, and its user was here all the time.
+    """Subscribe to the user's groups (OP1).
 
-    `shown` has the number of the last message that this screen has shown of each group, and may be empty. With it, the
-    screen is told how many messages it missed, and which groups its user is in. With `counts`, it is told how many
-    people are in a large group rather than who comes and goes.
+    `again` marks a reconnection by a user who never logged out, as after a manager failover.
+
+    `shown` maps each group to the number of the last message that the client has shown, and may be empty. If it is
+    present, the client is told its groups and how many messages it missed. With `counts`, the client receives online
+    counts for large groups instead of individual arrivals and departures.
     """
 
     again: bool = False
@@ -65,17 +68,18 @@ class Login(NamedTuple):
 
 
 class Renew(NamedTuple):
-    """This screen is still here, and has read so many events since it signed in."""
+    """Renew the subscription's lease, and acknowledge `read` events since login."""
 
     read: int
 
 
 class Logout(NamedTuple):
-    """OP3."""
+    """End a user's subscription (OP3)."""
 
 
 class Publish(NamedTuple):
-    """OP2, or OP6 if an advertiser says it. `number` is that of the group's lock."""
+    """Deliver a message (OP2) or an advertiser's advert (OP6) to a group. `number` is the number of the group's lock.
+    """
 
     group: str
     number: int
@@ -83,24 +87,24 @@ class Publish(NamedTuple):
 
 
 class Follow(NamedTuple):
-    """OP4. `shown` is as in Login."""
+    """Subscribe a censor to a group (OP4). `shown` is as in Login."""
 
     group: str
     shown: Mapping[str, int] | None = None
 
 
 class Unfollow(NamedTuple):
-    """OP5."""
+    """End a censor's subscription (OP5)."""
 
 
 class ShowGroup(NamedTuple):
-    """The members of a group, and those of them who are here."""
+    """Request a group's members and which of them are online."""
 
     group: str
 
 
 class ShowUser(NamedTuple):
-    """The groups of a user."""
+    """Request a user's groups."""
 
     user: str
 
@@ -109,20 +113,20 @@ class ShowUser(NamedTuple):
 
 
 class Lock(NamedTuple):
-    """Get the lock of a group, to write to it."""
+    """Acquire a group's write lock."""
 
     group: str
 
 
 class Hold(NamedTuple):
-    """The lock with that number is still needed."""
+    """Renew the lease of lock `number`."""
 
     group: str
     number: int
 
 
 class Unlock(NamedTuple):
-    """It is no longer needed."""
+    """Release lock `number`."""
 
     group: str
     number: int
@@ -132,7 +136,7 @@ class Unlock(NamedTuple):
 
 
 class Store(NamedTuple):
-    """Keep a message. Its group, number and author name it for ever."""
+    """Store a message. Its group, number and author identify it permanently."""
 
     group: str
     number: int
@@ -141,29 +145,34 @@ class Store(NamedTuple):
 
 
 class Read(NamedTuple):
-    """A group's messages with a higher number than that."""
+    """Request a group's messages with numbers greater than `after`."""
 
     group: str
     after: int = 0
 
 
 class Copy(NamedTuple):
-    """What came to this store after that place. `store` is the store that the place is of, empty for the first time."""
+    """Request the messages that arrived at a store after position `after`.
+
+    `store` is the id of the database that the position refers to, and is empty in the first request.
+    """
 
     after: int = 0
     store: str = ""
 
 
 class Recent(NamedTuple):
-    """The numbers of the last messages, by group."""
+    """Request the numbers of the most recent messages, by group."""
 
 
 # --- to the binder
 
 
 class Register(NamedTuple):
-    """The sender waits for requests at `endpoint`. Of two with one name (nodes.chat.principals.service_of) the later
-    epoch counts."""
+    """Register the sender's request endpoint with the binder.
+
+    If two processes share a service name (nodes.chat.principals.service_of), the later epoch wins.
+    """
 
     endpoint: str
     epoch: int = 0
@@ -171,7 +180,7 @@ class Register(NamedTuple):
 
 
 class Lookup(NamedTuple):
-    """The addresses of all services."""
+    """Request the addresses of all services."""
 
 
 _TYPES: Final = (
@@ -182,24 +191,27 @@ _TYPES: Final = (
 
 
 def verb_of(kind: type) -> str:
-    """How a request is called in `tipo`: CreateGroup is CREATE_GROUP."""
+    """Return the `tipo` value of a request class: CreateGroup becomes CREATE_GROUP."""
     return re.sub("(?<=[a-z])(?=[A-Z])", "_", kind.__name__).upper()
 
 
 VERBS: Final[Mapping[str, type[Any]]] = {verb_of(kind): kind for kind in _TYPES}
 
-_UNSEEN: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
-"""What no message may hold: control characters but for line breaks and tabs, what turns the writing around it, and
-halves of surrogate pairs. What joins emoji may stand in it."""
+_FORBIDDEN_CHARS: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
+"""Characters that are not allowed in a message.
+
+These are control characters other than newline and tab, Unicode line separators, bidirectional overrides and
+surrogates. The zero-width joiner is allowed, because emoji use it.
+"""
 
 
 def text_fault(text: str) -> str | None:
-    """What is wrong with a message's text; None if nothing is."""
+    """Return the reason why a message text is invalid, or None if it is valid."""
     if not text.strip():
-        return "there is nothing in it"
+        return "the message is empty"
     if len(text) > MESSAGE_CHARS_MAX:
-        return f"it has {len(text)} characters, and there is room for {MESSAGE_CHARS_MAX}"
-    return "it has characters that cannot be shown" if _UNSEEN.search(text) else None
+        return f"the message has {len(text)} characters; the limit is {MESSAGE_CHARS_MAX}"
+    return "the message contains non-printable characters" if _FORBIDDEN_CHARS.search(text) else None
 
 
 def _is_number(value: object) -> bool:
@@ -210,8 +222,8 @@ def _is_flag(value: object) -> bool:
     return type(value) is bool
 
 
-def _text_that(holds: Callable[[str], bool]) -> Callable[[object], bool]:
-    return lambda value: type(value) is str and holds(value)
+def _text_that(predicate: Callable[[str], bool]) -> Callable[[object], bool]:
+    return lambda value: type(value) is str and predicate(value)
 
 
 def _are_groups(value: object) -> bool:
@@ -232,17 +244,17 @@ _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "groups": (_are_groups, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
     "user": (_text_that(is_person_name), "must be a person's name"), "life": _PLAIN,
     "endpoint": _NAME, "http": (_text_that(str.isprintable), "must be an address"),
-    "store": (_text_that(lambda value: value == "" or is_plain(value)), "must be a store's own name"),
+    "store": (_text_that(lambda value: value == "" or is_plain(value)), "must be a store's database id"),
     "text": (_text_that(lambda value: text_fault(value) is None), f"must be 1 to {MESSAGE_CHARS_MAX} characters"),
     "number": _NUMBER, "sent_us": _NUMBER, "after": _NUMBER, "read": _NUMBER, "epoch": _NUMBER,
     "again": (_is_flag, "must be true or false"), "counts": (_is_flag, "must be true or false"),
     "shown": (_are_last_numbers, f"must be a map from at most {GROUPS_OF_USER_MAX} groups to numbers"),
 }  # fmt: skip
-"""What every field must be, whatever it is a field of."""
+"""Validator and error text for each field name, shared by all request types."""
 
 
 class Heard(NamedTuple):
-    """One message. `request` is None if it is none; `fault` says why."""
+    """Result of parsing a request. If the payload is invalid, `request` is None and `fault` gives the reason."""
 
     transaction_id: str | None
     encoding: Encoding
@@ -251,21 +263,21 @@ class Heard(NamedTuple):
 
 
 def hear(payload: bytes) -> Heard:
-    """Read a request."""
+    """Parse and validate a request payload."""
     try:
         items, encoding, is_array = parse(payload)
     except Unreadable as error:
         return Heard(error.transaction_id, Encoding.MSGPACK, None, str(error))
     [message] = items if len(items) == 1 else [None]
     if is_array or type(message) is not dict:
-        return Heard(None, encoding, None, "a message is one map without repeated keys")
+        return Heard(None, encoding, None, "a message must be a single map without duplicate keys")
     transaction_id = message.get("transaction_id")
     if type(transaction_id) is not str or not is_name(transaction_id):
-        return Heard(None, encoding, None, "transaction_id must be a name")
+        return Heard(None, encoding, None, f"transaction_id must be 1 to {TEXT_CHARS_MAX} printable characters")
     verb = message.get("tipo")
     kind = VERBS.get(verb) if type(verb) is str else None
     if kind is None:
-        return Heard(transaction_id, encoding, None, "tipo is none of a chat")
+        return Heard(transaction_id, encoding, None, "tipo must be a chat request type")
     return Heard(transaction_id, encoding, *_request_of(kind, message))
 
 
@@ -276,22 +288,22 @@ def _request_of(kind: type[Any], message: Mapping[str, Any]) -> tuple[Any, str]:
             if name not in kind._field_defaults:
                 return None, f"{name} is missing"
             continue
-        is_right, rule = _CHECKS[name]
+        is_valid, rule = _CHECKS[name]
         value = message[name]
-        if not is_right(value):
+        if not is_valid(value):
             return None, f"{name} {rule}"
         values[name] = tuple(value) if type(value) is list else value
     return kind(**values), ""
 
 
 def question(request: Any, transaction_id: str) -> bytes:
-    """A request, as a process or a client of ours sends it."""
+    """Encode a request as msgpack."""
     fields = {name: value for name, value in request._asdict().items() if value is not None}
     return encode_map({"tipo": verb_of(type(request)), "transaction_id": transaction_id, **fields}, Encoding.MSGPACK)
 
 
 def said(payload: bytes) -> Mapping[str, Any]:
-    """An answer or an event; empty if it is neither."""
+    """Decode a reply or event. Return an empty mapping if the payload is malformed."""
     try:
         [message] = parse(payload).items
     except (Unreadable, ValueError):

@@ -60,7 +60,7 @@ def test_another_clusters_file_is_refused(file: MessagesFile, tmp_path: Path) ->
 def test_a_damaged_file_says_what_to_do(file: MessagesFile, tmp_path: Path) -> None:
     file.close()
     (tmp_path / FILE).write_bytes(b"no database" * 500)
-    with pytest.raises(StoreFailed, match="filled anew by the others"):
+    with pytest.raises(StoreFailed, match="refill it from the other stores"):
         MessagesFile(tmp_path, "chat")
 
 

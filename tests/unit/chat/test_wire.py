@@ -39,8 +39,8 @@ def test_a_question_is_heard_as_it_was_asked() -> None:
         ({"tipo": "PUBLISH", "group": "g", "number": -1, "text": "t"}, "number must be a whole number"),
         ({"tipo": "PUBLISH", "group": "g", "number": True, "text": "t"}, "number must be a whole number"),
         ({"tipo": "PUBLISH", "group": 7, "number": 1, "text": "t"}, "group must be 1 to 200 printable characters"),
-        ({"tipo": ["PUBLISH"]}, "tipo is none of a chat"),
-        ({"tipo": "SOL"}, "tipo is none of a chat"),
+        ({"tipo": ["PUBLISH"]}, "tipo must be a chat request type"),
+        ({"tipo": "SOL"}, "tipo must be a chat request type"),
     ],
 )
 def test_a_wrong_message_is_answered_with_its_fault(message: dict[str, object], fault: str) -> None:
