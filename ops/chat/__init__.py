@@ -1,1 +1,1 @@
-"""The commands of the chat."""
+"""The `aulario chat` commands."""

@@ -1,4 +1,4 @@
-"""`aulario chat group` and `person`: which groups there are, and who is in them."""
+"""`aulario chat group` and `aulario chat person`: manage groups, people and memberships."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, pri
 from projections.chat.registry import CreateGroup, DestroyGroup, DestroyUser, Join, Leave
 
 role_option = click.option(
-    "--as", "role", type=click.Choice(PERSONS), default=USER, show_default=True, help="What NAME is in the chat."
+    "--as", "role", type=click.Choice(PERSONS), default=USER, show_default=True, help="The person's role in the chat."
 )
 
 
 def groups_of(place: Place) -> Sequence[str]:
-    """All groups that there are."""
+    """Return the names of all groups."""
 
     async def ask() -> Sequence[str]:
         async with calling(place.config, OPERATOR) as caller:
@@ -39,7 +39,7 @@ def groups_of(place: Place) -> Sequence[str]:
 
 
 def group_named(place: Place, typed: str) -> str:
-    """The group with that name, which need not be typed exactly."""
+    """Return the group that matches `typed`, ignoring case and accents. Exits unless exactly one group matches."""
 
     async def find() -> str:
         return named(typed, groups)
@@ -50,7 +50,7 @@ def group_named(place: Place, typed: str) -> str:
 
 @click.group()
 def group() -> None:
-    """Make, remove and list groups.
+    """Create, remove and list groups.
 
     \b
     Example:
@@ -62,7 +62,7 @@ def group() -> None:
 @click.argument("name")
 @directory_option
 def add_group(name: str, directory: Path) -> None:
-    """Make a group. One that is there already stays as it is.
+    """Create a group. Does nothing if the group already exists.
 
     \b
     Example:
@@ -75,7 +75,7 @@ def add_group(name: str, directory: Path) -> None:
 @click.argument("name")
 @directory_option
 def remove_group(name: str, directory: Path) -> None:
-    """End a group. It is refused while a user is in no other group.
+    """Remove a group. Fails if it is some user's only group.
 
     \b
     Example:
@@ -89,7 +89,7 @@ def remove_group(name: str, directory: Path) -> None:
 @directory_option
 @output_option(TABLE, JSON, CSV)
 def list_groups(directory: Path, output: str) -> None:
-    """Show every group, with how many are in it and how many of them are connected.
+    """List all groups, with the number of members and of members online.
 
     \b
     Example:
@@ -97,14 +97,14 @@ def list_groups(directory: Path, output: str) -> None:
     """
     place = place_of(directory)
     names = groups_of(place)
-    known = zip(names, ask_manager(place, *map(ShowGroup, names)), strict=True)
-    rows = ({"group": name, "members": one["count"], "here": len(one["here"])} for name, one in known)
+    replies = zip(names, ask_manager(place, *map(ShowGroup, names)), strict=True)
+    rows = ({"group": name, "members": reply["count"], "here": len(reply["here"])} for name, reply in replies)
     print_rows(rows, ("group", "members", "here"), output)
 
 
 @click.group()
 def person() -> None:
-    """Say who may take part, and in which groups users are.
+    """Manage chat participants and their group memberships.
 
     \b
     Example:
@@ -115,19 +115,19 @@ def person() -> None:
 @person.command("add")
 @click.argument("name", type=person_name, required=False)
 @click.option(
-    "--list", "file", type=click.File("rb"), metavar="FILE", help="Many people: a CSV file, a spreadsheet; - is stdin."
+    "--list", "file", type=click.File("rb"), metavar="FILE", help="CSV file or spreadsheet of people; - reads stdin."
 )
-@click.option("--group", "groups", multiple=True, help=f"A group of a user besides {NOTICES}. May be repeated.")
+@click.option("--group", "groups", multiple=True, help=f"A group to join in addition to {NOTICES}. Repeatable.")
 @role_option
 @directory_option
 @output_option(TABLE, JSON, CSV)
 def add(
     name: str | None, file: BinaryIO | None, groups: tuple[str, ...], role: str, directory: Path, output: str
 ) -> None:
-    """Let people take part, and print the address that opens each one's page. Removed people may be added again.
+    """Add people to the chat and print a sign-in link for each. Removed people can be added again.
 
-    A list has a name on each line, or columns such as `Nombre` and `Programa`; a program is a group. Each person is
-    printed with their address.
+    The file given to --list has one name per line, or columns such as `Nombre` and `Programa`. A program is treated as
+    a group.
 
     \b
     Examples:
@@ -135,44 +135,44 @@ def add(
       aulario chat person add editorial --as advertiser --dir campus
       aulario chat person add --list students.csv -o csv --dir campus > links.csv
     """
-    listed: dict[str, Sequence[str]] = {} if file is None else {**_listed(file)}
+    listed: dict[str, Sequence[str]] = {} if file is None else {**_read_people_file(file)}
     if name is not None:
         listed[name] = ()
     if not listed:
         raise click.UsageError("give a NAME or --list FILE")
     place = place_of(directory)
-    add_people(place, role, {one: (*own, *groups, NOTICES) for one, own in listed.items()})
+    add_people(place, role, {who: (*listed_groups, *groups, NOTICES) for who, listed_groups in listed.items()})
     if file is None:
-        for one in listed:
-            click.echo(link_of(place, Principal(role, one)))
+        for who in listed:
+            click.echo(link_of(place, Principal(role, who)))
     else:
-        rows = ({"person": one, "link": link_of(place, Principal(role, one))} for one in listed)
+        rows = ({"person": who, "link": link_of(place, Principal(role, who))} for who in listed)
         print_rows(rows, ("person", "link"), output)
 
 
-def _listed(file: BinaryIO) -> Mapping[str, Sequence[str]]:
-    """The people of a list. Ends the command if one of them has no name that could be theirs."""
-    from nodes.rooms.lists.remarks import ListInvalid  # no other command needs these
+def _read_people_file(file: BinaryIO) -> Mapping[str, Sequence[str]]:
+    """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
+    from nodes.rooms.lists.remarks import ListInvalid  # imported late: no other command needs these
     from ops.chat.people_list import read_people
 
     try:
         people = read_people(file.read())
     except ListInvalid as invalid:
         raise Stopped(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
-    for one in people:
-        person_name(one)
+    for who in people:
+        person_name(who)
     return people
 
 
 def add_people(place: Place, role: str, people: Mapping[str, Sequence[str]]) -> None:
-    """Let people take part, users in these groups. Ends the command if there is no such group."""
-    every = groups_of(place)
+    """Create keys for people, and add users to their groups. Exits if a group does not exist."""
+    all_groups = groups_of(place)
 
     async def make() -> None:
-        own = {name: [named(group, every) for group in groups] for name, groups in people.items()}
+        memberships = {name: [named(group, all_groups) for group in groups] for name, groups in people.items()}
         async with calling(place.config, OPERATOR) as caller:
             let_in(place.config.keys, [Principal(role, name) for name in people])
-            for name, groups in own.items():
+            for name, groups in memberships.items():
                 if role == USER:
                     await add_user(caller, name, groups)
 
@@ -184,7 +184,7 @@ def add_people(place: Place, role: str, people: Mapping[str, Sequence[str]]) -> 
 @role_option
 @directory_option
 def remove(name: str, role: str, directory: Path) -> None:
-    """End a person's access. Their messages stay in the storage.
+    """Revoke a person's access. Their stored messages are kept.
 
     \b
     Example:
@@ -201,7 +201,7 @@ def remove(name: str, role: str, directory: Path) -> None:
 @click.argument("group")
 @directory_option
 def join(name: str, group: str, directory: Path) -> None:
-    """Put a user into one group more.
+    """Add a user to a group.
 
     \b
     Example:
@@ -216,7 +216,7 @@ def join(name: str, group: str, directory: Path) -> None:
 @click.argument("group")
 @directory_option
 def leave(name: str, group: str, directory: Path) -> None:
-    """Take a user out of a group. The last one cannot be left.
+    """Remove a user from a group. A user cannot leave their only group.
 
     \b
     Example:
@@ -230,7 +230,7 @@ def leave(name: str, group: str, directory: Path) -> None:
 @person_argument
 @directory_option
 def show(name: str, directory: Path) -> None:
-    """Print the groups of a user, one a line.
+    """Print a user's groups, one per line.
 
     \b
     Example:
@@ -244,7 +244,7 @@ def show(name: str, directory: Path) -> None:
 @directory_option
 @output_option(TABLE, JSON, CSV)
 def list_people(directory: Path, output: str) -> None:
-    """Show who may take part, and as what.
+    """List all chat participants and their roles.
 
     \b
     Example:
@@ -252,7 +252,7 @@ def list_people(directory: Path, output: str) -> None:
     """
     owners = {owner_of(name, KINDS) for name, _ in allowed_files(place_of(directory).config.keys)}
     people = sorted(owner for owner in owners if owner is not None and owner.kind in PERSONS)
-    print_rows(({"person": one.name, "role": one.kind} for one in people), ("person", "role"), output)
+    print_rows(({"person": who.name, "role": who.kind} for who in people), ("person", "role"), output)
 
 
 @person.command("link")
@@ -260,7 +260,7 @@ def list_people(directory: Path, output: str) -> None:
 @role_option
 @directory_option
 def link(name: str, role: str, directory: Path) -> None:
-    """Print an address that opens a person's page once.
+    """Print a single-use sign-in link for a person's chat page.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""What the chat's commands share: their arguments, and how a refusal ends them."""
+"""Shared code of the chat commands: argument parsing, and turning failed requests into exit statuses."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ Found = TypeVar("Found")
 
 
 def person_name(text: str) -> str:
-    """The name of a person as it is stored. Raises click's BadParameter."""
+    """Validate and normalize a person's name. Raises click.BadParameter."""
     name = composed(text)
     if is_person_name(name):
         return name
     raise click.BadParameter(
-        f"{text!r} is no person's name: it has 1 to {NAME_CHARS_MAX} printable characters, none of them / : * \" or "
-        "\\, and does not begin with a dot or a space"
+        f"{text!r} is not a valid name: use 1 to {NAME_CHARS_MAX} printable characters other than / : * \" and "
+        "\\, and do not start with a dot or a space"
     )
 
 
@@ -36,16 +36,16 @@ person_argument = click.argument("name", type=person_name)
 
 
 def run(doing: Coroutine[Any, Any, Found]) -> Found:
-    """Do it. What the chat refuses ends the command, with the code and the reason."""
+    """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
         return asyncio.run(doing)
     except Failed as failed:
-        sentence = f"{failed.code}: {failed.reason}" if failed.reason else failed.code
-        raise Stopped(sentence, UNREACHABLE if failed.may_pass else REFUSED) from None
+        message = f"{failed.code}: {failed.reason}" if failed.reason else failed.code
+        raise Stopped(message, UNREACHABLE if failed.may_pass else REFUSED) from None
 
 
 def ask_manager(place: Place, *requests: Any) -> Sequence[Said]:
-    """What the manager answers an operator; the first refusal ends the command."""
+    """Send requests to the manager as the operator and return the replies. Exits at the first failure."""
 
     async def ask() -> Sequence[Said]:
         async with calling(place.config, OPERATOR) as caller:
@@ -55,16 +55,18 @@ def ask_manager(place: Place, *requests: Any) -> Sequence[Said]:
 
 
 def named(typed: str, names: Sequence[str]) -> str:
-    """The name that was typed: letter case and accents do not matter, and a part is enough if no other name has
-    it. Raises Failed."""
+    """Return the group in `names` that matches `typed`, ignoring case and accents.
+
+    A unique prefix or substring is enough. Raises Failed if no group or several groups match.
+    """
     wanted = plain(typed.strip())
     if typed in names:
         return typed
     equal = [name for name in names if plain(name) == wanted]
-    begun = [name for name in names if wanted and plain(name).startswith(wanted)]
-    found = equal or begun or [name for name in names if wanted and wanted in plain(name)]
+    prefixed = [name for name in names if wanted and plain(name).startswith(wanted)]
+    found = equal or prefixed or [name for name in names if wanted and wanted in plain(name)]
     if len(found) == 1:
         return found[0]
     if found:
-        raise Failed("AMBIGUOUS_GROUP", f"{typed!r} may be {', '.join(found[:-1])} or {found[-1]}")
-    raise Failed("UNKNOWN_GROUP", f"there is no group {typed!r}; `aulario chat group list` shows all")
+        raise Failed("AMBIGUOUS_GROUP", f"{typed!r} is ambiguous: it could be {', '.join(found[:-1])} or {found[-1]}")
+    raise Failed("UNKNOWN_GROUP", f"there is no group {typed!r}; run `aulario chat group list` to see the groups")

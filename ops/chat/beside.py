@@ -1,4 +1,4 @@
-"""The chat that `aulario up --chat` runs beside the rooms: a cluster of its own, under an `up` of its own."""
+"""Start the chat for `aulario up --chat`. It is a separate cluster, supervised by a separate `aulario up` process."""
 
 from __future__ import annotations
 
@@ -20,22 +20,28 @@ from ops.cluster.running import RunningCluster
 
 
 def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:
-    """Start it. The rooms do not wait for it, nor end with it. Raises ConfigError, OSError."""
+    """Start the chat cluster in the background.
+
+    The rooms cluster does not wait for it and keeps running if it exits. Raises ConfigError or OSError.
+    """
     directory = ensure_config(cluster.config, campus)
     options = ["--restart"] if restart else []
     cluster.supervisor.start_beside(CHAT, ["up", "--dir", str(directory), *options])
 
 
 def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mapping[str, Any]:
-    """Make its first groups. Gives what the ready line says of it, with links for the guests that there are."""
+    """Create the initial groups and return the chat's fields for the `ready` message.
+
+    These are the number of groups and the guests' sign-in links, or `trouble` with an error message.
+    """
     directory = campus.absolute() / CHAT
     config = load(config_path(directory), {}, {})
     try:
-        make_missing(config.keys, principals_of(config))  # it may not have begun to make them
+        make_missing(config.keys, principals_of(config))  # the chat's `up` may not have created them yet
         guests = guests or not not_let_in(config.keys, GUESTS)
         people = asyncio.run(found(config, cluster.config, guests=guests))
         place = Place(config, directory, campus.absolute())
-        links = {f"{one.kind} {one.name}": link_of(place, one) for one in people}
+        links = {f"{person.kind} {person.name}": link_of(place, person) for person in people}
     except (Failed, EsError, OSError) as error:
         return {"trouble": f"{error}; see {directory / 'logs'}"}
     return {"groups": len(groups_of(cluster.config)), "links": links}

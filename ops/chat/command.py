@@ -1,4 +1,4 @@
-"""`aulario chat` and its verbs."""
+"""The `aulario chat` command group, and the commands that run chat services."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from ops.terminal.options import process_options
 
 @click.group()
 def chat() -> None:
-    """Send messages to groups, watch over them, and say who is in which.
+    """Send and moderate group messages, and manage groups and their members.
 
-    A chat runs beside a cluster of rooms: `aulario up --dir campus --chat --guests`. A GROUP may be written without
-    capitals and accents, and a part of its name is enough if no other one has it.
+    Start a chat alongside a rooms cluster with `aulario up --dir campus --chat --guests`. GROUP arguments ignore case
+    and accents, and any unique part of a group's name is enough.
 
     \b
     Examples:
@@ -34,7 +34,9 @@ def chat() -> None:
 @click.argument("name")
 @process_options
 def part(name: str, **options: Any) -> None:
-    """Run one process of a chat: binder, a store or a lock service. Its servers and witness are run as those of rooms.
+    """Run one chat service: the binder, a store or a lock service.
+
+    The chat's servers and witness are run with `aulario server` and `aulario witness`.
 
     \b
     Example:
@@ -49,8 +51,9 @@ def part(name: str, **options: Any) -> None:
 @click.argument("name")
 @process_options
 def standby(name: str, **options: Any) -> None:
-    """Wait on another machine until there is no lock service, then be the one called NAME. On its own machine `aulario
-    up` does so by itself.
+    """Wait until no lock service is registered, then run the lock service NAME.
+
+    Use this on a second machine. On a single machine, `aulario up` starts the standby automatically.
 
     \b
     Example:

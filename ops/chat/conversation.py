@@ -1,4 +1,4 @@
-"""`aulario chat user`, `censor` and `advertise`: what is typed is done, and what happens is shown, line by line."""
+"""Terminal chat clients: `aulario chat user`, `aulario chat censor` and `aulario chat advertise`."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from ops.terminal.time_zone import local
 USAGE: Final = "USAGE"
 AGAIN: Final = "again"
 HOW_TO_SEND: Final = "write `GROUP: text` to send; Ctrl-D signs out"
-HOW_TO_WATCH: Final = "type `follow GROUP`, `stop` or `note TEXT`; Ctrl-D ends"
+HOW_TO_WATCH: Final = "type `follow GROUP`, `stop` or `note TEXT`; Ctrl-D quits"
 
 _NOTICES: Final = {
     "HERE": "{user} is here",
     "GONE": "{user} is gone",
-    "AWAY": "the chat does not answer; trying again",
+    "AWAY": "the chat is not responding; retrying",
     "BACK": "connected again",
 }
 
@@ -38,7 +38,7 @@ _NOTICES: Final = {
 @person_argument
 @directory_option
 def user(name: str, directory: Path) -> None:
-    """Sign in as the user NAME: see what is said in your groups, and write to any group.
+    """Sign in as the user NAME to read your groups' messages and write to any group.
 
     \b
     Examples:
@@ -46,53 +46,53 @@ def user(name: str, directory: Path) -> None:
       echo "Biología: the lab is open" | aulario chat user ana --dir campus
     """
     place = place_of(directory)
-    own: list[str] = []
-    not_known: list[Message] = []
+    my_groups: list[str] = []
+    unconfirmed: list[Message] = []
 
-    def see(event: Event) -> None:
+    def on_event(event: Event) -> None:
         if event.kind == "GROUPS":
             groups = [*event.said["shown"]]
-            if own and own != groups:
+            if my_groups and my_groups != groups:
                 click.echo(f"* {name} is in {', '.join(groups)} now")
-            own[:] = groups
+            my_groups[:] = groups
         elif event.kind != "PRESENT":
             show(event)
 
-    async def take_part() -> None:
+    async def run_session() -> None:
         async def send(line: str) -> None:
             group, colon, text = line.partition(":")
             try:
-                if line == AGAIN and not_known:
-                    await person.send_again(not_known.pop())
+                if line == AGAIN and unconfirmed:
+                    await person.send_again(unconfirmed.pop())
                 elif colon:
                     await person.send(named(group, await person.groups()), text)
                 else:
                     raise Failed(USAGE, HOW_TO_SEND)
             except NotKnown as failed:
-                not_known[:] = [failed.message]
-                reason = f"{failed.reason}; perhaps it was sent. `{AGAIN}` sends the same message: nobody sees it twice"
+                unconfirmed[:] = [failed.message]
+                reason = f"{failed.reason}; the message may have been sent. Type `{AGAIN}` to retry without a duplicate"
                 raise Failed(failed.code, reason) from None
 
         with open_sockets() as sockets:
-            person = User(place.config, name, sockets, see)
+            person = User(place.config, name, sockets, on_event)
             try:
-                own[:] = await person.login(shown={})
-                click.echo(f"{name} is in {', '.join(own)}; {HOW_TO_SEND}")
-                await _converse(send)
+                my_groups[:] = await person.login(shown={})
+                click.echo(f"{name} is in {', '.join(my_groups)}; {HOW_TO_SEND}")
+                await _run_prompt(send)
                 await person.logout()
             finally:
                 await person.close()
 
-    run(take_part())
+    run(run_session())
 
 
 @click.command()
 @person_argument
 @directory_option
 def censor(name: str, directory: Path) -> None:
-    """Watch over one group at a time as the censor NAME.
+    """Monitor one group at a time as the censor NAME.
 
-    `note TEXT` writes down what you say of the last message, `note #NUMBER TEXT` of another one; the file is
+    `note TEXT` records a note about the last message, and `note #NUMBER TEXT` about an earlier one. Notes are saved to
     notes/NAME.jsonl in the chat's directory.
 
     \b
@@ -102,7 +102,7 @@ def censor(name: str, directory: Path) -> None:
     place = place_of(directory)
     seen: dict[str, Any] = {}
 
-    def see(event: Event) -> None:
+    def on_event(event: Event) -> None:
         show(event)
         if "number" in event.said:
             seen[short_number(event.said["number"])] = event.said
@@ -111,13 +111,13 @@ def censor(name: str, directory: Path) -> None:
         number = next(reversed(seen), "")
         if text.startswith("#"):
             typed, _, text = text[1:].partition(" ")
-            number = next((one for one in reversed(seen) if typed in (one, one.partition(".")[2])), "")
+            number = next((key for key in reversed(seen) if typed in (key, key.partition(".")[2])), "")
         if number not in seen or not text.strip():
-            raise Failed(USAGE, "`note TEXT` is about the last message, `note #NUMBER TEXT` about another one")
+            raise Failed(USAGE, "type `note TEXT` for the last message, or `note #NUMBER TEXT` for an earlier one")
         click.echo(f"noted in {take_note(place.directory, name, seen[number], text)}")
 
     async def watch() -> None:
-        async def do(line: str) -> None:
+        async def handle(line: str) -> None:
             verb, _, rest = line.partition(" ")
             if verb == "follow":
                 group = named(rest, await person.groups())
@@ -132,10 +132,10 @@ def censor(name: str, directory: Path) -> None:
                 raise Failed(USAGE, HOW_TO_WATCH)
 
         with open_sockets() as sockets:
-            person = Censor(place.config, name, sockets, see)
+            person = Censor(place.config, name, sockets, on_event)
             try:
                 click.echo("\n".join([*await person.groups(), HOW_TO_WATCH]))
-                await _converse(do)
+                await _run_prompt(handle)
                 await person.stop()
             finally:
                 await person.close()
@@ -149,7 +149,7 @@ def censor(name: str, directory: Path) -> None:
 @click.argument("text")
 @directory_option
 def advertise(name: str, group: str, text: str, directory: Path) -> None:
-    """Send an advert to a GROUP as the advertiser NAME, and say on how many screens it is.
+    """Send an advert to GROUP as the advertiser NAME, and print how many screens received it.
 
     \b
     Example:
@@ -174,37 +174,37 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
 
 
 def show(event: Event) -> None:
-    """One event, in a line or more. People's text cannot move the cursor."""
-    kind, said = event
+    """Print an event. Control characters in messages are neutralized so that they cannot affect the terminal."""
+    kind, fields = event
     if kind == "MISSED":
-        click.echo(f"* {count(said['count'], 'message')} missed")
+        click.echo(f"* {count(fields['count'], 'message')} missed")
     elif kind in _NOTICES:
-        click.echo(f"* {_NOTICES[kind].format(**said)}")
+        click.echo(f"* {_NOTICES[kind].format(**fields)}")
     else:
-        at = local(said["at_us"]).strftime("%H:%M")
-        author = f"{said['author']} (advert)" if kind == "ADVERT" else said["author"]
-        first, *more = map(printable, said["text"].split("\n"))
-        click.echo(f"{at} #{short_number(said['number'])} {printable(said['group'])} · {author}: {first}")
+        at = local(fields["at_us"]).strftime("%H:%M")
+        author = f"{fields['author']} (advert)" if kind == "ADVERT" else fields["author"]
+        first, *more = map(printable, fields["text"].split("\n"))
+        click.echo(f"{at} #{short_number(fields['number'])} {printable(fields['group'])} · {author}: {first}")
         for line in more:
             click.echo(f"      {line}")
 
 
 def short_number(number: int) -> str:
-    """A message's number as people see it: 2.17 is the 17th of the second lock service."""
+    """Format a message number for display: 2.17 is the 17th number issued in lock service epoch 2."""
     return f"{number // EPOCH_NUMBERS}.{number % EPOCH_NUMBERS}"
 
 
-async def _converse(do: Callable[[str], Awaitable[None]]) -> None:
-    """Do each line that is typed. What cannot be done is said, and the next line counts."""
-    async for line in _typed_lines():
+async def _run_prompt(handle: Callable[[str], Awaitable[None]]) -> None:
+    """Call `handle` for each input line. Print failures and continue with the next line."""
+    async for line in _stdin_lines():
         try:
-            await do(line)
+            await handle(line)
         except Failed as failed:
             click.echo(f"not done: {failed}", err=True)
 
 
-async def _typed_lines() -> AsyncIterator[str]:
-    """What comes on stdin, until its end. The thread that reads it ends with the process."""
+async def _stdin_lines() -> AsyncIterator[str]:
+    """Yield the non-blank lines of stdin until EOF. They are read by a daemon thread."""
     loop = asyncio.get_running_loop()
     lines: asyncio.Queue[str] = asyncio.Queue()
 

@@ -1,4 +1,4 @@
-"""A chat beside a cluster of rooms: its configuration, its first groups, and guests to try it with."""
+"""Set up a chat for a rooms cluster: its configuration, initial groups and demo users (guests)."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ from ops.terminal.time_zone import show_times_in
 from projections.chat.registry import EXISTS, CreateGroup, CreateUser, Join
 
 BASE_PORT: Final = 5_700
-"""Of a chat beside a cluster on the usual ports. One with a base port has the ports after its own."""
+"""Base port of the chat if the rooms cluster uses the default ports. Otherwise the chat uses the next port range."""
 
 _PARTS_OFFSET: Final = 30
-"""Below are the servers and the witness."""
+"""Offset of the auxiliary services' ports. Lower offsets belong to the servers and the witness."""
 
 OPERATOR: Final = Principal("operator", "local")
 NOTICES: Final = "Avisos"
@@ -44,7 +44,7 @@ FOUNDED_WITHIN_S: Final = 60.0
 
 
 class Place(NamedTuple):
-    """A chat's configuration and directory, and the directory of the cluster whose pages show it."""
+    """A chat's configuration and directory, and the directory of the rooms cluster that serves its pages (`campus`)."""
 
     config: ClusterConfig
     directory: Path
@@ -52,8 +52,10 @@ class Place(NamedTuple):
 
 
 def place_of(directory: Path) -> Place:
-    """The chat in a directory, be it the chat's own or that of the rooms. Times are shown in the zone of the rooms from
-    then on. Raises ConfigError."""
+    """Locate the chat, given its own directory or that of the rooms cluster.
+
+    Also sets the display time zone to that of the rooms cluster. Raises ConfigError.
+    """
     place = _place_of(directory.absolute())
     if is_cluster(place.campus):
         show_times_in(config_in_force(place.campus).time_zone)
@@ -66,12 +68,14 @@ def _place_of(directory: Path) -> Place:
         return Place(config_in_force(beside), beside, directory)
     if is_cluster(directory) and (config := config_in_force(directory)).application == CHAT:
         return Place(config, directory, directory.parent)
-    raise ConfigError("", f"there is no chat in {directory}: `aulario up --dir {directory} --chat` makes one")
+    raise ConfigError("", f"there is no chat in {directory}; run `aulario up --dir {directory} --chat` to create one")
 
 
 def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
-    """The directory of the chat beside the rooms in `campus`; its configuration is written if there is none. Raises
-    ConfigError, OSError."""
+    """Return the chat directory inside `campus`, writing its configuration first if it has none.
+
+    Raises ConfigError or OSError.
+    """
     directory = campus.absolute() / CHAT
     if not config_path(directory).exists():
         base_port = BASE_PORT if rooms.base_port is None else rooms.base_port + BASE_PORTS
@@ -82,7 +86,7 @@ def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
 
 
 def new_config(directory: Path, cluster_id: str, base_port: int) -> ClusterConfig:
-    """A chat on this machine, on the ports from `base_port`. Raises ConfigError."""
+    """Return the configuration of a single-host chat with ports starting at `base_port`. Raises ConfigError."""
     basis = one_host(directory, cluster_id=cluster_id, faculties=0, base_port=base_port, timing=PROFILES["slow"])
     stores = [f"{STORE}-{number}" for number in range(1, COPIES + 1)]
     names = ["binder", *stores, f"{LOCK}-a", f"{LOCK}-b"]
@@ -103,15 +107,18 @@ def new_config(directory: Path, cluster_id: str, base_port: int) -> ClusterConfi
 
 
 def groups_of(rooms: ClusterConfig) -> Sequence[str]:
-    """A group for each program and each faculty, and one for notices."""
-    faculties = [f"Facultad de {one.name}" if "Facultad" not in one.name else one.name for one in rooms.faculties]
-    programs = [name for one in rooms.faculties for name in one.programs.values()]
+    """Return the initial group names: one per program, one per faculty and one for notices."""
+    names = [faculty.name for faculty in rooms.faculties]
+    faculties = [name if "Facultad" in name else f"Facultad de {name}" for name in names]
+    programs = [name for faculty in rooms.faculties for name in faculty.programs.values()]
     return [*dict.fromkeys([*programs, *faculties, NOTICES])]
 
 
 async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> Sequence[Principal]:
-    """Make what is missing of the first groups, the announcer, and guests if they are wanted. Gives the guests. Raises
-    Failed, KeysError, OSError."""
+    """Create any missing initial groups, the announcer's user and, if `guests` is set, the guests.
+
+    Return the guests. Raises Failed, KeysError or OSError.
+    """
     groups = groups_of(rooms)
     async with calling(chat, OPERATOR) as caller:
         for group in groups:
@@ -119,16 +126,18 @@ async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> S
         await add_person(chat, caller, Principal(USER, ANNOUNCER), [NOTICES])
         if not guests:
             return ()
-        program, faculty = groups[0], next((one for one in groups if one.startswith("Facultad")), NOTICES)
-        own = [*dict.fromkeys([program, faculty, NOTICES])]
+        program, faculty = groups[0], next((name for name in groups if name.startswith("Facultad")), NOTICES)
+        guest_groups = [*dict.fromkeys([program, faculty, NOTICES])]
         for person in GUESTS:
-            await add_person(chat, caller, person, own)
+            await add_person(chat, caller, person, guest_groups)
         return GUESTS
 
 
 def let_in(directory: Path, people: Collection[Principal]) -> None:
-    """Make keys for those who have none that are let in, also for people who were removed: their old keys stay revoked.
-    Raises KeysError, OSError."""
+    """Create and allow keys for each person who has no allowed key.
+
+    A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
+    """
     make_missing(directory, people)
     for person in not_let_in(directory, people):
         if has_secret(directory, person):
@@ -138,7 +147,7 @@ def let_in(directory: Path, people: Collection[Principal]) -> None:
 
 
 async def add_user(caller: Caller, name: str, groups: Sequence[str]) -> None:
-    """Make a user in these groups, or put one who is there into them. Raises Failed."""
+    """Create a user in `groups`, or add an existing user to them. Raises Failed."""
     try:
         await caller.ask(MANAGER, CreateUser(name, tuple(groups)), FOUNDED_WITHIN_S)
     except Failed as failed:
@@ -149,11 +158,14 @@ async def add_user(caller: Caller, name: str, groups: Sequence[str]) -> None:
 
 
 async def add_person(chat: ClusterConfig, caller: Caller, person: Principal, groups: Iterable[str]) -> None:
-    """Make a person's keys unless they have some, and a new user in these groups. Raises Failed, KeysError, OSError."""
+    """Create a person's keys if they have none and, for a new user, their memberships in `groups`.
+
+    Raises Failed, KeysError or OSError.
+    """
     make_missing(chat.keys, [person])
     if person.kind == USER:
         try:
             await caller.ask(MANAGER, CreateUser(person.name, tuple(groups)), FOUNDED_WITHIN_S)
         except Failed as failed:
-            if failed.code != EXISTS:  # they have been moved to other groups since
+            if failed.code != EXISTS:  # an existing user keeps their current groups
                 raise

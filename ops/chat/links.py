@@ -1,4 +1,4 @@
-"""Addresses that open a person's page of the chat."""
+"""Sign-in links for chat pages."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from ops.web.command import page_url
 
 
 def link_of(place: Place, person: Principal) -> str:
-    """One that signs in as that person. It works until it is used. Raises ConfigError, KeysError, OSError."""
+    """Return a single-use link that signs in as `person` and never expires. Raises ConfigError, KeysError or OSError.
+    """
     load_secret(place.config.keys, person)  # raises if there is no such person
     code = new_code(place.campus, str(person), expires=False)
     return f"{page_url(config_in_force(place.campus))}/chat/{quote(person.name)}/#{code}"

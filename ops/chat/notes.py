@@ -1,4 +1,4 @@
-"""What censors write down: `notes/NAME.jsonl` in the chat's directory, a line for each note."""
+"""Censors' notes, stored one per line in `notes/NAME.jsonl` in the chat's directory."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ SHOWN_MAX: Final = 100
 
 
 def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: str) -> Path:
-    """Write down what a censor says of a message, for its owner alone. Gives the file. Raises OSError."""
+    """Append a censor's note about a message, and return the file's path.
+
+    Only the file's owner can read it. Raises OSError.
+    """
     path = _path(directory, censor)
     path.parent.mkdir(mode=0o700, exist_ok=True)
     about = {name: message[name] for name in ("group", "number", "author", "text")}
@@ -28,7 +31,7 @@ def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: st
 
 
 def notes_of(directory: Path, censor: str, group: str) -> Sequence[Mapping[str, Any]]:
-    """The last notes of a censor on messages of a group, as `take_note` wrote them. Raises OSError."""
+    """Return a censor's last SHOWN_MAX notes about a group, in the format of `take_note`. Raises OSError."""
     path = _path(directory, censor)
     if not path.exists():
         return []

@@ -1,7 +1,7 @@
-"""A list of people as their university saves it: text with any usual separator and encoding, or a spreadsheet.
+"""Read a list of people from a spreadsheet, or from text with any common delimiter and encoding.
 
-With a header, one column or two have the names, and others may have groups. Without one, the name comes first and
-groups follow. A list may also have a name on each line and nothing else.
+If there is a header row, it identifies the name, surname and group columns. Without one, the first column is the name
+and any others are groups. A plain list with one name per line is also accepted.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ _GROUPS: Final = frozenset((
 
 
 def read_people(data: bytes) -> Mapping[str, Sequence[str]]:
-    """The groups of each person, by name. Raises ListInvalid."""
+    """Return each person's groups, by name. Raises ListInvalid."""
     rows = _rows(data)
     header = [plain(" ".join(cell.split())) for cell in rows[0]]
-    names = [place for place, title in enumerate(header) if title in _NAMES]
-    surnames = [place for place, title in enumerate(header) if title in _SURNAMES]
-    groups = [place for place, title in enumerate(header) if title in _GROUPS]
+    names = [column for column, title in enumerate(header) if title in _NAMES]
+    surnames = [column for column, title in enumerate(header) if title in _SURNAMES]
+    groups = [column for column, title in enumerate(header) if title in _GROUPS]
     if names or surnames:
         rows = rows[1:]
     else:
@@ -40,12 +40,12 @@ def read_people(data: bytes) -> Mapping[str, Sequence[str]]:
     people: dict[str, dict[str, None]] = {}
     for row in rows:
         cells = [composed(" ".join(cell.split())) for cell in row]
-        name = " ".join(cells[place] for place in (*names, *surnames) if place < len(cells) and cells[place])
+        name = " ".join(cells[column] for column in (*names, *surnames) if column < len(cells) and cells[column])
         if name:
-            own = people.setdefault(name, {})
-            for place in groups:
-                own.update(dict.fromkeys(labels_in(cells[place]) if place < len(cells) else ()))
-    return {name: list(own) for name, own in people.items()}
+            memberships = people.setdefault(name, {})
+            for column in groups:
+                memberships.update(dict.fromkeys(labels_in(cells[column]) if column < len(cells) else ()))
+    return {name: list(memberships) for name, memberships in people.items()}
 
 
 def _rows(data: bytes) -> Sequence[Sequence[str]]:

@@ -1,6 +1,6 @@
-"""Cold standby of the lock service: the second one does not run until the first is gone.
+"""Cold standby for the lock service: the second instance starts only after the first has failed.
 
-Until then it costs nothing. Then messages cannot be sent for a few seconds.
+The standby uses no resources until then, but no messages can be sent for a few seconds during the failover.
 """
 
 from __future__ import annotations
@@ -17,61 +17,66 @@ from ops.cluster.running import RunningCluster, process_command
 
 LOOK_S: Final = 0.5
 STARTED_WITHIN_S: Final = 10.0
-"""So long a lock service has to register for the first time."""
+"""Time allowed for a new lock service to register."""
 
 SEEN_AGAIN_S: Final = 1.5
-"""So long after it was registered it may be missing."""
+"""How long a previously registered lock service may be missing before it is considered failed."""
 
 
 class Watch:
-    """Looks whether the binder knows a lock service. One that was just started has STARTED_WITHIN_S to register, and so
-    has each with a binder that was just started."""
+    """Poll the binder to detect that no lock service is registered.
+
+    After a lock service or the binder starts, the lock service has STARTED_WITHIN_S to register.
+    """
 
     def __init__(self, config: ClusterConfig) -> None:
         self._url = config.part("binder").http
-        self._binder: Any = None
-        self._look_s = 0.0
+        self._binder_pid: Any = None
+        self._next_poll_s = 0.0
         self.began()
 
     def began(self) -> None:
-        """A lock service was started."""
+        """Restart the grace period, because a lock service has just been started."""
         self._registered_by_s = time.monotonic() + STARTED_WITHIN_S
 
     def is_missed(self) -> bool:
-        """Whether there is none any more."""
+        """Return whether the binder has had no lock service for longer than the grace period."""
         now_s = time.monotonic()
-        if now_s < self._look_s:
+        if now_s < self._next_poll_s:
             return False
-        self._look_s = now_s + LOOK_S
-        known = fetch_status(self._url)
-        if known is not None and known["pid"] != self._binder:
-            self._binder = known["pid"]
+        self._next_poll_s = now_s + LOOK_S
+        status = fetch_status(self._url)
+        if status is not None and status["pid"] != self._binder_pid:
+            self._binder_pid = status["pid"]
             self.began()
-        if known is not None and known.get("lock_services"):
+        if status is not None and status.get("lock_services"):
             self._registered_by_s = now_s + SEEN_AGAIN_S
-        return known is not None and now_s > self._registered_by_s
+        return status is not None and now_s > self._registered_by_s
 
 
 class Standby:
-    """Of a cluster that `aulario up` runs. `turn` is called again and again."""
+    """Fail over between the lock services of a cluster run by `aulario up`. Call `turn` periodically."""
 
     def __init__(self, cluster: RunningCluster, directory: Path) -> None:
         self._cluster = cluster
         self._directory = directory.absolute()
-        self._places = [part.name for part in cluster.config.parts if part.name.startswith(f"{LOCK}-")]
-        self.active = self._places[0]
+        self._services = [part.name for part in cluster.config.parts if part.name.startswith(f"{LOCK}-")]
+        self.active = self._services[0]
         self._watch = Watch(cluster.config)
 
     def turn(self, ended: Sequence[str]) -> str | None:
-        """Start the other lock service if the present one has ended, or the binder misses it. Gives a sentence then."""
+        """Start the other lock service if the active one is in `ended` or is missing from the binder.
+
+        Return a message describing the failover, or None if there was none.
+        """
         supervisor = self._cluster.supervisor
         if self.active in ended:
             why = str(supervisor.failure(self.active))
         elif self._watch.is_missed():
-            why = f"{self.active} does not answer"
+            why = f"{self.active} is not responding"
         else:
             return None
-        before, self.active = self.active, next(name for name in self._places if name != self.active)
+        before, self.active = self.active, next(name for name in self._services if name != self.active)
         supervisor.kill(before)
         command = process_command(self._cluster.config, self.active)
         supervisor.start({self.active: [*command, "--dir", str(self._directory)]})

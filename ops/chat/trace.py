@@ -1,4 +1,4 @@
-"""`aulario chat trace`: what the storage holds of a group."""
+"""`aulario chat trace`: print a group's stored messages."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ COLUMNS = ("number", "time", "author", "kind", "text")
 
 @click.command()
 @click.argument("group")
-@click.option("--author", help="Only what this person wrote.")
+@click.option("--author", help="Show only this person's messages.")
 @directory_option
 @output_option(TABLE, JSON, CSV)
 def trace(group: str, author: str | None, directory: Path, output: str) -> None:
-    """Show every message and advert that was ever sent to a GROUP, as two of the five stores have them.
+    """Show all messages and adverts ever sent to GROUP, read from two of the five stores.
 
     \b
     Examples:
@@ -50,14 +50,14 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
 
     rows = (
         {
-            "number": short_number(one.number) if output == TABLE else one.number,
-            "time": time_text(one.sent_us) if output == TABLE else _utc(one.sent_us),
-            "author": one.author.partition(":")[2],
-            "kind": "advert" if one.author.startswith("advertiser:") else "message",
-            "text": one.text if output == JSON else " ".join(one.text.split()),
+            "number": short_number(record.number) if output == TABLE else record.number,
+            "time": time_text(record.sent_us) if output == TABLE else _utc(record.sent_us),
+            "author": record.author.partition(":")[2],
+            "kind": "advert" if record.author.startswith("advertiser:") else "message",
+            "text": record.text if output == JSON else " ".join(record.text.split()),
         }
-        for one in run(read())
-        if author in (None, one.author.partition(":")[2])
+        for record in run(read())
+        if author in (None, record.author.partition(":")[2])
     )
     if output == TABLE:
         print_timed_table(rows, COLUMNS)
@@ -66,5 +66,5 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
 
 
 def _utc(ts_us: int) -> str:
-    """For programs."""
+    """Format a timestamp in UTC, for machine-readable output."""
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC).strftime("%Y-%m-%d %H:%M:%S")
