@@ -1,1 +1,1 @@
-"""The web application: pages for people without a terminal. Each application has a package with its own pages."""
+"""The web interface. Each application (rooms, chat) has a subpackage with its pages."""

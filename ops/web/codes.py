@@ -1,10 +1,9 @@
-"""One-time codes for signing in. A command with access to the cluster's directory makes them, and the pages accept
-them.
+"""One-time sign-in codes. Commands with access to the cluster directory create them, and the web server redeems them.
 
-    web/codes/HASH    the SHA-256 of a code; the file names a principal if the code is for that one only
-    web/links/HASH    the same for a code that works until it is used
+    web/codes/HASH    a code that expires, named by its SHA-256; contains a principal if it is restricted to one
+    web/links/HASH    the same for a code that stays valid until it is used
 
-Commands that do not run the pages import this module, so it needs none of their libraries.
+Commands that do not serve pages import this module, so it must not depend on the web libraries.
 """
 
 from __future__ import annotations
@@ -21,43 +20,48 @@ from nodes.keys.key_file import give_to_owner_of, make_directory
 
 VALID_S: Final = 600
 _LETTERS: Final = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
-"""Crockford's Base32, without letters that look alike."""
+"""Crockford's Base32 alphabet, which omits easily confused letters."""
 
 _LENGTH: Final = 16
 _GROUP: Final = 4
-_MISREAD: Final = str.maketrans("OIL", "011", "- ")
+_NORMALIZATION: Final = str.maketrans("OIL", "011", "- ")
 
 
 def web_directory(directory: Path) -> Path:
-    """The pages' own files in a cluster's directory. Only its owner may read them."""
+    """Return the web server's private directory inside a cluster directory. Only its owner may read it."""
     return directory / "web"
 
 
 def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
-    """Make a code for the pages of the cluster in `directory`. With `alone` the session may speak for that principal
-    only. Codes that have expired are deleted. Raises OSError."""
-    place = _folder(directory, expires)
+    """Create and return a sign-in code for the cluster in `directory`, deleting expired codes.
+
+    If `alone` names a principal, the session can act only as that principal. Raises OSError.
+    """
+    folder = _folder(directory, expires)
     make_directory(web_directory(directory), 0o700)
-    make_directory(place, 0o700)
+    make_directory(folder, 0o700)
     if expires:
-        for path in place.iterdir():
-            with suppress(FileNotFoundError):  # used meanwhile
+        for path in folder.iterdir():
+            with suppress(FileNotFoundError):  # redeemed concurrently
                 if not _is_valid(path.stat()):
                     path.unlink()
     letters = "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH))
-    descriptor = os.open(place / _hash(letters), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    descriptor = os.open(folder / _hash(letters), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         os.write(descriptor, alone.encode())
-        give_to_owner_of(place, descriptor)
+        give_to_owner_of(folder, descriptor)
     finally:
         os.close(descriptor)
     return "-".join(letters[i : i + _GROUP] for i in range(0, _LENGTH, _GROUP))
 
 
 def take(directory: Path, typed: str, *, expires: bool = True) -> str | None:
-    """Use up a code. Gives the principal that it is limited to, an empty text if it is not limited, or None if it is
-    not valid. Raises OSError."""
-    path = _folder(directory, expires) / _hash(typed.upper().translate(_MISREAD))
+    """Redeem a code, so that it cannot be used again.
+
+    Return the principal that it is restricted to, an empty string if it is unrestricted, or None if it is invalid or
+    expired. Raises OSError.
+    """
+    path = _folder(directory, expires) / _hash(typed.upper().translate(_NORMALIZATION))
     try:
         status, alone = path.stat(), path.read_text(encoding="utf-8")
         path.unlink()

@@ -1,4 +1,4 @@
-"""`aulario web`: serve the pages of a cluster."""
+"""`aulario web`: serve a cluster's web interface."""
 
 from __future__ import annotations
 
@@ -17,34 +17,34 @@ from ops.terminal.options import configuration, directory_option, parent_option,
 from ops.web.codes import new_code
 
 PORT = 9680
-"""The port of the pages. With a base port it is the last but one of the cluster's range."""
+"""Default web port. A cluster with a base port uses the second-to-last port of its range instead."""
 
 NICENESS = 10
-"""The cluster's own processes have priority."""
+"""Nice value of the web server, which gives the cluster's processes priority over it."""
 
 
 def listen_port(config: ClusterConfig) -> int:
-    """The port of a cluster's page."""
+    """Return the port of a cluster's web interface."""
     return PORT if config.base_port is None else config.base_port + BASE_PORTS - 2
 
 
 def page_url(config: ClusterConfig) -> str:
-    """The address of a cluster's pages."""
+    """Return the base URL of a cluster's web interface."""
     return f"http://{HOST}:{listen_port(config)}"
 
 
 def new_link(directory: Path, config: ClusterConfig, alone: str = "") -> str:
-    """An address that signs in one person, once (`new_code`). Raises OSError."""
+    """Create and return a single-use sign-in link (see `new_code`). Raises OSError."""
     return f"{page_url(config)}/entrar#{new_code(directory, alone)}"
 
 
 def link_command(directory: Path) -> str:
-    """The command that prints such an address."""
+    """Return the shell command that prints a sign-in link."""
     return pasteable_command("web link", (), pasteable_option("--dir", directory))
 
 
 def is_in_journal() -> bool:
-    """Whether stdout goes to the journal of systemd, which others can read."""
+    """Return whether stdout goes to the systemd journal, which other users may be able to read."""
     status = os.fstat(1)
     return os.environ.get("JOURNAL_STREAM") == f"{status.st_dev}:{status.st_ino}"
 
@@ -54,9 +54,9 @@ def is_in_journal() -> bool:
 @parent_option
 @click.pass_context
 def web(context: click.Context, directory: Path, parent: int | None) -> None:
-    """Serve the pages of a cluster to browsers on this machine, until Ctrl-C.
+    """Serve a cluster's web interface to browsers on this machine, until Ctrl-C.
 
-    `aulario up` does so by itself. The page reads the logs of the servers on this machine.
+    `aulario up` starts it automatically. The pages show data from the logs of the servers on this machine.
 
     \b
     Examples:
@@ -76,17 +76,17 @@ def web(context: click.Context, directory: Path, parent: int | None) -> None:
             die_with_parent(parent)
         elif sys.stdout.isatty():
             click.echo(f"rooms: {new_link(directory, config)}")
-        else:  # an address that signs in must not be in a log
-            click.echo(f"rooms: {page_url(config)}/entrar; `{link_command(directory)}` prints an address that signs in")
+        else:  # keep sign-in links out of log files
+            click.echo(f"rooms: {page_url(config)}/entrar; `{link_command(directory)}` prints a sign-in link")
         serve(directory, config, port)
 
 
 @web.command()
 @directory_option
 @click.option("--as", "speaker", type=named_principal, metavar="PRINCIPAL",
-              help="Whose key the person uses (default: all that are on this machine).")  # fmt: skip
+              help="Restrict the session to this principal (default: all keys on this machine).")  # fmt: skip
 def link(directory: Path, speaker: Principal | None) -> None:
-    """Print an address that signs one person in, within ten minutes.
+    """Print a single-use sign-in link that is valid for ten minutes.
 
     \b
     Examples:
@@ -96,8 +96,8 @@ def link(directory: Path, speaker: Principal | None) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     if speaker is not None and config.security == CURVE:
-        load_secret(config.keys, speaker)  # or its error says how to make one
+        load_secret(config.keys, speaker)  # raises if the key is missing
     from ops.web.people import People
 
-    People(config, directory).own_key("" if speaker is None else str(speaker))  # or its error says how to make one
+    People(config, directory).own_key("" if speaker is None else str(speaker))  # raises if the key is missing
     click.echo(new_link(directory, config, "" if speaker is None else str(speaker)))

@@ -1,7 +1,7 @@
-"""News for all open pages: a ring of encoded frames, and for each page its place in the ring.
+"""Broadcast live updates to open pages. Updates are kept in a ring buffer, and each page has a cursor into it.
 
-A frame is a JSON object: `place` (the place after this frame), `state` (how fresh the pages are) and `changes`. There
-is at least one frame a second, so that a page notices a lost connection.
+A frame is a JSON object with `place` (the cursor after this frame), `state` (how current the data is) and `changes`. At
+least one frame is sent per second, so that a page can detect a lost connection.
 """
 
 from __future__ import annotations
@@ -17,25 +17,25 @@ from typing import Final, Literal, NamedTuple
 from ops.web.texts import clock
 
 GATHERED_S: Final = 0.25
-"""How long news are collected before they leave in one frame."""
+"""How long changes are collected before they are sent as one frame."""
 
 REST_S: Final = 0.25
-"""The pause after a frame with news: each frame costs time for every open page."""
+"""Pause after a frame with changes, because each frame costs time for every open page."""
 
 SILENT_S: Final = 1.0
 FRAMES_MAX: Final = 120
-"""One minute of news, or two minutes without. A page that was offline for longer is loaded again."""
+"""Size of the ring buffer: one minute with changes, or two without. A page that was offline longer must reload."""
 
 CHANGES_MAX: Final = 50
-"""Changes of one kind in a frame. If there are more, the frame only says that there are many."""
+"""Maximum number of changes of one kind per frame. Any more are replaced by a single `many` marker."""
 
 
 class Freshness(NamedTuple):
-    """How current the state of an application is.
+    """How up to date an application's data is.
 
-    known_us   the moment of that state, in µs since the epoch; None if it is the present
-    read       while a long log is read, how much of it, from 0 to 1
-    warnings   keys of texts that every page shows
+    `known_us` is the time as of which the data is known, in µs since the epoch, or None if it is current. `read` is the
+    progress from 0 to 1 while a long log is being read. `warnings` lists the translation keys of warnings to show on
+    every page.
     """
 
     state: Literal["live", "reading", "silent"]
@@ -45,64 +45,64 @@ class Freshness(NamedTuple):
 
 
 class LeftBehind(Exception):
-    """The place of a page is not in the ring (any more): the page must be loaded again."""
+    """A page's cursor is not in the ring buffer, so the page must reload."""
 
 
 class Hub:
-    """For use in the thread of the event loop only."""
+    """Collect changes and stream them to open pages as frames. Use it only from the event loop thread."""
 
     def __init__(self, freshness: Callable[[], Freshness]) -> None:
         self._freshness = freshness
-        self._life = secrets.token_hex(4)
+        self._run_id = secrets.token_hex(4)
         self._frames: deque[str] = deque(maxlen=FRAMES_MAX)
         self._next = 0
-        """The number of the next frame."""
-        self._gathered: dict[str, Mapping[str, object]] = {}
-        self._has_news = asyncio.Event()
-        self._sealed = asyncio.Event()
+        """Sequence number of the next frame."""
+        self._pending: dict[str, Mapping[str, object]] = {}
+        self._has_changes = asyncio.Event()
+        self._emitted = asyncio.Event()
         self._is_closed = False
 
     @property
     def place(self) -> str:
-        """The place of a page that shows the present state."""
-        return f"{self._life}-{self._next}"
+        """The cursor for a page rendered from the current state."""
+        return f"{self._run_id}-{self._next}"
 
     def publish(self, change: Mapping[str, object]) -> None:
         """Send a change to every open page.
 
-        `change["about"]` names its subject, as `KIND/NAME`. The rest is the new state, not the difference: a page may
-        get a change twice, or only the last of several changes of the same subject.
+        `change["about"]` identifies its subject as `KIND/NAME`. The other fields must give the new state rather than a
+        delta, because a page may receive a change twice, or only the last of several changes to one subject.
         """
-        self._gathered[str(change["about"])] = change
-        self._has_news.set()
+        self._pending[str(change["about"])] = change
+        self._has_changes.set()
 
     async def run(self) -> None:
-        """Make frames of the collected news, until cancelled."""
+        """Emit frames with the collected changes until cancelled."""
         while True:
             try:
                 async with asyncio.timeout(SILENT_S):
-                    await self._has_news.wait()
+                    await self._has_changes.wait()
             except TimeoutError:
-                self._seal()
+                self._emit_frame()
                 continue
             await asyncio.sleep(GATHERED_S)
-            self._seal()
+            self._emit_frame()
             await asyncio.sleep(REST_S)
 
     def close(self) -> None:
-        """End the news of every page."""
+        """End the frame streams of all pages."""
         self._is_closed = True
-        self._sealed.set()
+        self._emitted.set()
 
     async def after(self, place: str) -> AsyncIterator[str]:
-        """The frames after a place, as they come, until the hub is closed. Raises LeftBehind."""
-        life, _, number = place.partition("-")
-        if life != self._life or not number.isdecimal() or int(number) > self._next:
+        """Yield the frames after cursor `place` as they are emitted, until the hub is closed. Raises LeftBehind."""
+        run_id, _, number = place.partition("-")
+        if run_id != self._run_id or not number.isdecimal() or int(number) > self._next:
             raise LeftBehind
         wanted = int(number)
         while not self._is_closed:
             if wanted == self._next:
-                await self._sealed.wait()
+                await self._emitted.wait()
                 continue
             oldest = self._next - len(self._frames)
             if wanted < oldest:
@@ -111,29 +111,29 @@ class Hub:
             wanted += 1
             yield frame
 
-    def _seal(self) -> None:
-        self._has_news.clear()
-        gathered, self._gathered = self._gathered, {}
+    def _emit_frame(self) -> None:
+        self._has_changes.clear()
+        pending, self._pending = self._pending, {}
         self._next += 1
-        frame = {"place": self.place, "state": shown(self._freshness()), "changes": _bounded(gathered)}
+        frame = {"place": self.place, "state": shown(self._freshness()), "changes": _collapse(pending)}
         self._frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
-        sealed, self._sealed = self._sealed, asyncio.Event()
-        sealed.set()
+        emitted, self._emitted = self._emitted, asyncio.Event()
+        emitted.set()
 
 
 def shown(freshness: Freshness) -> Mapping[str, object]:
-    """The state for pages and frames, with its time of day."""
+    """Convert a Freshness to the `state` object used in templates and frames."""
     known_us = time.time_ns() // 1_000 if freshness.known_us is None else freshness.known_us
     read = None if freshness.read is None else int(100 * freshness.read)
     return {"is": freshness.state, "clock": clock(known_us), "read": read, "warnings": freshness.warnings}
 
 
-def _bounded(gathered: Mapping[str, Mapping[str, object]]) -> list[Mapping[str, object]]:
-    """The changes. A kind with more than CHANGES_MAX gets a single one without details."""
+def _collapse(pending: Mapping[str, Mapping[str, object]]) -> list[Mapping[str, object]]:
+    """Return the changes, collapsing each kind that has more than CHANGES_MAX into a single `many` marker."""
     kinds: dict[str, list[Mapping[str, object]]] = {}
-    for about, change in gathered.items():
+    for about, change in pending.items():
         kinds.setdefault(about.partition("/")[0], []).append(change)
     changes: list[Mapping[str, object]] = []
-    for kind, ones in kinds.items():
-        changes += ones if len(ones) <= CHANGES_MAX else [{"about": f"{kind}/", "many": True}]
+    for kind, of_kind in kinds.items():
+        changes += of_kind if len(of_kind) <= CHANGES_MAX else [{"about": f"{kind}/", "many": True}]
     return changes

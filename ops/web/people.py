@@ -1,13 +1,13 @@
-"""People who are signed in, and the principals that they may speak for.
+"""Web sessions, and the principals that each signed-in person may act as.
 
-    web/key.toml       signs cookies
-    web/acts.jsonl     who did what: the log names keys, not people
+    web/key.toml       the secret that signs cookies
+    web/acts.jsonl     audit trail of people's actions; the event log records only keys
 
-A session belongs to a key: the first one on this host of an operator, an auditor, a faculty or a program. It ends when
-that key is revoked. Its owner may speak for every principal with a key on this host.
+A session is tied to a key: the first operator, auditor, faculty or program key on this host. It ends when that key is
+revoked. Unless its sign-in code was restricted, the session may act as every principal that has a key on this host.
 
-People whom the university's proxy has signed in have no session. The configuration says which principals they may speak
-for, if those have keys on this host.
+People authenticated by the university's proxy have no session. They may act as the principals listed for them in the
+configuration, provided that those have keys on this host.
 """
 
 from __future__ import annotations
@@ -37,15 +37,15 @@ from ops.web.command import link_command
 
 _KEY: Final = "session_key"
 _NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}
-"""What `[web.people]` may say of a person, for the rooms and for the messages."""
+"""Principal kinds allowed in `[web.people]`: those of the rooms application and the chat roles."""
 
 SESSION_S: Final = 12 * 3600
 ROLES: Final = ("operator", "auditor", "faculty", "program")
-"""Kinds of principals that people speak for. A session is named after the first one that has a key."""
+"""Principal kinds that people can act as, in order of preference for a session's key."""
 
 
 class Person(NamedTuple):
-    """A person who is signed in: with a session, which belongs to a key, or by the proxy, with a `name`."""
+    """A signed-in person: either a session tied to the key of `principal`, or a `name` authenticated by the proxy."""
 
     principal: Principal | None
     fingerprint: str
@@ -53,8 +53,7 @@ class Person(NamedTuple):
     name: str | None = None
 
     def may_be(self, wanted: Principal) -> bool:
-        """Whether this person may speak for that principal. A key for all programs of a faculty also serves for each
-        one."""
+        """Return whether this person may act as `wanted`. A key for all programs of a faculty covers each of them."""
         faculty_id = wanted.name.partition("/")[0]
         return wanted in self.speaks_as or (
             wanted.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.speaks_as
@@ -62,23 +61,25 @@ class Person(NamedTuple):
 
 
 class People:
-    """The people who use the pages of one cluster."""
+    """Authenticate the users of a cluster's web interface and record their actions."""
 
     def __init__(self, config: ClusterConfig, directory: Path) -> None:
-        """`directory` is the cluster's. Raises ConfigError, OSError."""
+        """Set up authentication for the cluster in `directory`. Raises ConfigError or OSError."""
         self._config = config
-        self._named = dict(_named(config.web.people))
+        self._named = dict(_parse_people(config.web.people))
         self._directory = directory
         self._signer = signer_of(directory)
 
     @property
     def link_command(self) -> str:
-        """The command that prints a link for signing in."""
+        """The shell command that prints a sign-in link."""
         return link_command(self._directory)
 
     def sign_in(self, code: str) -> str | None:
-        """The cookie of a new session; None if the code is not valid. Raises KeysError if no key on this host is let
-        in, OSError."""
+        """Redeem a sign-in code and return the new session's cookie, or None if the code is invalid.
+
+        Raises KeysError if this host has no allowed key, or OSError.
+        """
         alone = take(self._directory, code)
         if alone is None:
             return None
@@ -89,28 +90,28 @@ class People:
         return cookie
 
     def person(self, cookie: str) -> Person | None:
-        """The person with this cookie; None if the session has ended."""
+        """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         try:
             text, fingerprint, is_alone = self._signer.loads(cookie, max_age=SESSION_S)
             owner = principal(text, KINDS)
         except (BadData, ValueError, TypeError):
             return None
-        if not self._is_let_in(owner, fingerprint):
+        if not self._is_allowed(owner, fingerprint):
             return None
-        return Person(owner, fingerprint, (owner,) if is_alone else self._here())
+        return Person(owner, fingerprint, (owner,) if is_alone else self._local_principals())
 
     def named(self, name: str) -> Person:
-        """A person whom the university's proxy has signed in."""
-        own = self._named.get(composed(name), ())
-        in_messages = tuple(one for one in own if one.kind in PERSONS)
-        return Person(None, "", (*(one for one in self._here() if one in own), *in_messages), name)
+        """Return the Person for a user name authenticated by the university's proxy."""
+        listed = self._named.get(composed(name), ())
+        chat_roles = tuple(who for who in listed if who.kind in PERSONS)
+        return Person(None, "", (*(who for who in self._local_principals() if who in listed), *chat_roles), name)
 
     def lasts(self, person: Person) -> bool:
-        """Whether the session still lasts: its key has not been revoked."""
-        return person.principal is None or self._is_let_in(person.principal, person.fingerprint)
+        """Return whether a person's session is still valid, that is, its key has not been revoked."""
+        return person.principal is None or self._is_allowed(person.principal, person.fingerprint)
 
     def note(self, person: Person, act: str, **details: Any) -> None:
-        """Record who did what. Raises OSError."""
+        """Append an action to the audit trail. Raises OSError."""
         who = {"at": datetime.now(UTC).isoformat(timespec="milliseconds"), "who": person.name or str(person.principal)}
         line = json.dumps(who | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
         path = web_directory(self._directory) / "acts.jsonl"
@@ -121,56 +122,61 @@ class People:
             os.close(descriptor)
 
     def own_key(self, alone: str) -> tuple[Principal, str]:
-        """The key of a new session: the first one, or that of `alone`. Raises KeysError if none is let in."""
-        here = [one for one in self._here() if alone in ("", str(one))]
-        if here and self._config.security != CURVE:
-            return here[0], ""
-        for owner in here:
+        """Return the principal and key fingerprint for a new session: the first allowed key, or that of `alone`.
+
+        Raises KeysError if there is none.
+        """
+        candidates = [who for who in self._local_principals() if alone in ("", str(who))]
+        if candidates and self._config.security != CURVE:
+            return candidates[0], ""
+        for owner in candidates:
             found = load_secret(self._config.keys, owner).public.fingerprint
-            if self._is_let_in(owner, found):
+            if self._is_allowed(owner, found):
                 return owner, found
         whose = alone or "an operator, auditor, faculty or program"
         how = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))
-        raise KeysError(f"no key of {whose} in {self._config.keys} is let in: `{how}` makes one")
+        raise KeysError(f"no allowed key for {whose} in {self._config.keys}; run `{how}` to create one")
 
-    def _is_let_in(self, owner: Principal, fingerprint: str) -> bool:
+    def _is_allowed(self, owner: Principal, fingerprint: str) -> bool:
         if self._config.security != CURVE:
             return True
         return (allowed_directory(self._config.keys) / f"{file_name(owner)}.{fingerprint}.toml").exists()
 
-    def _here(self) -> tuple[Principal, ...]:
-        """The principals with a valid key on this host; in a cluster without keys, all principals."""
+    def _local_principals(self) -> tuple[Principal, ...]:
+        """Return the principals that have an allowed key on this host, or all principals if the cluster uses no keys.
+        """
         if self._config.security != CURVE:
-            ids = [one.id for one in self._config.faculties]
+            ids = [entry.id for entry in self._config.faculties]
             people = Principal("operator", "local"), Principal("auditor", "local")
             return (*people, *map(faculty, ids), *map(program, ids))
-        let_in = {name for name, _ in allowed_files(self._config.keys)}
+        allowed_names = {name for name, _ in allowed_files(self._config.keys)}
         try:
             names = {Path(name).stem for name in os.listdir(secret_directory(self._config.keys))}
         except FileNotFoundError:
             return ()
-        return tuple(sorted(_people(names & let_in), key=lambda one: (ROLES.index(one.kind), one.name)))
+        return tuple(sorted(_key_owners(names & allowed_names), key=lambda who: (ROLES.index(who.kind), who.name)))
 
 
-def _named(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
+def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
     for name, own in people.items():
         try:
-            yield composed(name), tuple(principal(one, _NAMED_KINDS) for one in own)
+            yield composed(name), tuple(principal(text, _NAMED_KINDS) for text in own)
         except ValueError as error:
             raise ConfigError(f"web.people.{name}", str(error)) from None
 
 
-def _people(names: Iterable[str]) -> Iterable[Principal]:
+def _key_owners(names: Iterable[str]) -> Iterable[Principal]:
     return (owner for name in names if (owner := owner_of(name, KINDS)) is not None and owner.kind in ROLES)
 
 
 def signer_of(directory: Path, purpose: str = "itsdangerous") -> URLSafeTimedSerializer:
-    """The signer of cookies of a cluster's pages. Cookies for one purpose are not valid for another. Raises OSError."""
+    """Return the cookie signer of a cluster. Cookies signed for one `purpose` are invalid for others. Raises OSError.
+    """
     return URLSafeTimedSerializer(_session_key(web_directory(directory) / "key.toml"), salt=purpose)
 
 
 def _session_key(path: Path) -> str:
-    """The key in that file, or a new one. It is stored so that sessions outlive the process."""
+    """Return the signing key stored at `path`, creating it if necessary, so that sessions survive a restart."""
     if not path.exists():
         store(path, {_KEY: secrets.token_hex(32)}, directory_mode=0o700, mode=0o600)
     return strings_in(path, read(path)[1])[_KEY]

@@ -1,4 +1,4 @@
-"""The process that serves the pages."""
+"""The web server process."""
 
 from __future__ import annotations
 
@@ -25,15 +25,14 @@ from ops.web.server import Part, build
 
 GRACE_S = 3
 PING_S, PONG_WITHIN_S = 2.0, 4.0
-"""The server asks each page's browser so often whether it is still there. One that does not answer within 6 s in all is
-gone."""
+"""WebSocket ping interval and timeout. An unresponsive browser is disconnected within 6 s."""
 
 MESSAGE_BYTES_MAX = 32 << 10
-"""The largest message of a page on its WebSocket. A message to a group has at most 2 000 characters."""
+"""Maximum size of a WebSocket message from a page. A chat message has at most 2,000 characters."""
 
 
-class _Server(uvicorn.Server):
-    """Stops at once, even if pages are open."""
+class _WebServer(uvicorn.Server):
+    """A uvicorn server that shuts down promptly even while pages are connected."""
 
     def __init__(self, config: uvicorn.Config, hub: Hub) -> None:
         super().__init__(config)
@@ -45,18 +44,21 @@ class _Server(uvicorn.Server):
 
 
 def listening(port: int) -> socket.socket:
-    """The socket for browsers on this machine. Raises Stopped if the port is taken."""
+    """Open the listening socket for browsers on this machine. Raises Stopped if the port cannot be bound."""
     try:
         return socket.create_server((HOST, port))
     except OSError as error:
         why = os.strerror(error.errno or 0)
-        raise Stopped(f"the pages cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
+        raise Stopped(f"the web server cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
 
 
-def _listening_to_proxy(path: Path) -> socket.socket:
-    """The Unix socket for the university's proxy. The permissions of its directory decide who can connect, and can then
-    claim to be any person. Raises OSError."""
-    path.unlink(missing_ok=True)  # left behind by an earlier process: this one has the port
+def _listen_for_proxy(path: Path) -> socket.socket:
+    """Open the Unix socket for the university's proxy.
+
+    Anyone who can connect to it can claim to be any person; access is controlled by the permissions of its directory.
+    Raises OSError.
+    """
+    path.unlink(missing_ok=True)  # it must be stale, because this process holds the TCP port
     listener = socket.socket(socket.AF_UNIX)
     with naming(path):
         listener.bind(str(path))
@@ -65,13 +67,13 @@ def _listening_to_proxy(path: Path) -> socket.socket:
         os.chown(path, -1, path.parent.stat().st_gid)
     except PermissionError:
         reason = f"{path} does not have the group of its directory, so a proxy of that group cannot connect"
-        click.echo(f"{reason}: run `chmod g+s {path.parent}` and start the pages again", err=True)
+        click.echo(f"{reason}: run `chmod g+s {path.parent}` and restart the web server", err=True)
     listener.listen()
     return listener
 
 
 def _parts(directory: Path, config: ClusterConfig) -> Sequence[Part]:
-    """The pages of the rooms, and those of the messages if there are any. Raises ConfigError, OSError."""
+    """Return the rooms web application, and the chat's if the cluster has a chat. Raises ConfigError or OSError."""
     follower = Follower(config)
     rooms = part(config, directory, follower)
     if not is_cluster(directory / CHAT):
@@ -91,10 +93,10 @@ def _parts(directory: Path, config: ClusterConfig) -> Sequence[Part]:
 
 
 def serve(directory: Path, config: ClusterConfig, port: socket.socket) -> None:
-    """Answer until SIGTERM or Ctrl-C. Raises ConfigError, OSError, KeysError."""
-    interrupt_on_signals()  # uvicorn raises the signal that ended it again
+    """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
+    interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     app, hub = build(_parts(directory, config), People(config, directory), config.web.hosts)
-    doors = [port] if config.web.socket is None else [port, _listening_to_proxy(config.web.socket)]
+    listeners = [port] if config.web.socket is None else [port, _listen_for_proxy(config.web.socket)]
     settings = uvicorn.Config(
         app, log_config=None, access_log=False, server_header=False, proxy_headers=False,
         ws="websockets-sansio", ws_per_message_deflate=False, ws_max_size=MESSAGE_BYTES_MAX,
@@ -102,4 +104,4 @@ def serve(directory: Path, config: ClusterConfig, port: socket.socket) -> None:
         timeout_graceful_shutdown=GRACE_S,
     )  # fmt: skip
     with suppress(KeyboardInterrupt):
-        _Server(settings, hub).run(doors)
+        _WebServer(settings, hub).run(listeners)

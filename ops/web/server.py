@@ -1,4 +1,4 @@
-"""The web application. It consists of parts, one for each application, and renders their pages."""
+"""Build the ASGI application from each application's pages (a `Part`), and render templates."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _WORST_FIRST: Final = ("silent", "reading", "live")
 
 
 class Entry(NamedTuple):
-    """An entry of the navigation: its path, and the key of its text."""
+    """A navigation link: its path and the translation key of its label."""
 
     path: str
     text: str
@@ -45,11 +45,11 @@ class Entry(NamedTuple):
 class Part:
     """The pages of one application.
 
-    folder       has `templates/`, which are called `NAME/…`, and `static/`, which is served below `/static/NAME/`
-    running      a context that is entered before the first page is served, and left after the last one
-    search       the path of a page with `?q=`, for links on pages that report something missing
-    read_seq     the last event that its pages know
-    own_people   below this path the part signs people in itself
+        folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
+        running      context manager entered before the first request is served and exited after the last
+        search       path of a search page that takes `?q=`, linked from error pages
+        read_seq     returns the sequence number of the last event that the pages reflect
+        own_people   path prefix under which this application does its own authentication
     """
 
     name: str
@@ -65,7 +65,7 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """Data for all pages: `request.app.state.site`."""
+    """State shared by all pages, available as `request.app.state.site`."""
 
     parts: Sequence[Part]
     people: People
@@ -77,20 +77,19 @@ class Site:
         object.__setattr__(self, "templates", _templates(self.parts))
 
     def freshness(self) -> Freshness:
-        """The least current of all parts, with the warnings of all."""
+        """Return the freshness of the most outdated application, with the warnings of all applications."""
         states = [part.freshness() for part in self.parts if part.freshness is not None]
-        worst = min(states, key=lambda one: _WORST_FIRST.index(one.state), default=LIVE)
-        return worst._replace(warnings=tuple(warning for one in states for warning in one.warnings))
+        worst = min(states, key=lambda freshness: _WORST_FIRST.index(freshness.state), default=LIVE)
+        return worst._replace(warnings=tuple(warning for state in states for warning in state.warnings))
 
 
 def build(parts: Sequence[Part], people: People, hosts: Iterable[str] = ()) -> tuple[ASGIApp, Hub]:
-    """The application, and the hub with the news for its open pages. It answers to this machine's own names and
-    `hosts`."""
+    """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
     site = Site(parts, people)
     others = [part.own_people for part in parts if part.own_people]
     app = Starlette(
         routes=[
-            Route("/", _first_page),
+            Route("/", _redirect_home),
             Route(sessions.STATUS, _status),
             WebSocketRoute("/vivo", _live),
             *sessions.routes(page),
@@ -99,23 +98,27 @@ def build(parts: Sequence[Part], people: People, hosts: Iterable[str] = ()) -> t
             _static("/static", HERE),
         ],
         middleware=[Middleware(sessions.Gate, people=people, others=others)],
-        exception_handlers={HTTPException: _refusal, Exception: _fault},
-        lifespan=_running,
+        exception_handlers={HTTPException: _http_error, Exception: _server_error},
+        lifespan=_lifespan,
     )
     app.state.site = site
     return guarded(app, hosts), site.hub
 
 
 def page(request: Request, template: str, status: int = 200, **values: Any) -> HTMLResponse:
-    """Render a template. Besides `values` it can use:
+    """Render a template as an HTML response.
 
-    say(key, **fields)   a text in the reader's language; words(key) a table of them, for a script
-    number, clock, day   a number, and a moment's time and date, as people read them; moment(us) has the date if it was
-                         not today
-    zone                 the name of the time zone
-    person               the person who is signed in (ops.web.people.Person), or None
-    asked_for            the fields of the address
-    navigation, state, place, language, here, search     for base.html
+    In addition to `values`, the template can use:
+
+        say(key, **fields)   a text in the reader's language
+        words(key)           a table of such texts, for a script
+        number(n)            a number formatted for the reader's language
+        clock(us), day(us)   the time of day and the date of a timestamp
+        moment(us)           the time of day, with the date unless it is today
+        zone                 the name of the time zone
+        person               the signed-in person (ops.web.people.Person), or None
+        asked_for            the query parameters
+        navigation, state, place, language, here, search     used by base.html
     """
     site: Site = request.app.state.site
     texts = texts_in(request)
@@ -134,7 +137,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
 
 
 def texts_in(request: HTTPConnection) -> Texts:
-    """The texts in the language that the reader chose, or else in the one that the browser prefers."""
+    """Return the translations for the language that the reader selected, or else the browser's preferred one."""
     return texts_of(sessions.language_of(request))
 
 
@@ -143,41 +146,41 @@ def _static(path: str, folder: Path) -> Mount:
 
 
 def _templates(parts: Sequence[Part]) -> Environment:
-    of_parts = PrefixLoader({part.name: FileSystemLoader(part.folder / "templates") for part in parts})
+    app_loader = PrefixLoader({part.name: FileSystemLoader(part.folder / "templates") for part in parts})
     return Environment(
-        loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), of_parts]),
+        loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
         autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True,
     )  # fmt: skip
 
 
 @asynccontextmanager
-async def _running(app: Starlette) -> AsyncIterator[None]:
+async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     site: Site = app.state.site
-    sealing = asyncio.create_task(site.hub.run())
+    broadcaster = asyncio.create_task(site.hub.run())
     async with AsyncExitStack() as stack:
         for part in site.parts:
             if part.running is not None:
                 await stack.enter_async_context(part.running(site.hub))
         yield
-    sealing.cancel()
+    broadcaster.cancel()
     with suppress(asyncio.CancelledError):
-        await sealing
+        await broadcaster
 
 
 async def _status(request: Request) -> Response:
-    """The status of this process, in the form that all processes of the cluster use."""
+    """Serve this process's status, in the format shared by all cluster processes."""
     parts: Sequence[Part] = request.app.state.site.parts
     read = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
     return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read})
 
 
-async def _first_page(request: Request) -> Response:
+async def _redirect_home(request: Request) -> Response:
     site: Site = request.app.state.site
     return RedirectResponse(site.parts[0].navigation[0].path, 303)
 
 
 async def _live(websocket: WebSocket) -> None:
-    """The news for one open page, after the place that it names."""
+    """Stream live updates to a page, starting after the cursor in its `from` query parameter."""
     site: Site = websocket.app.state.site
     person = person_of(websocket)
     await websocket.accept()
@@ -192,14 +195,14 @@ async def _live(websocket: WebSocket) -> None:
         pass
 
 
-async def _refusal(request: Request, error: Exception) -> Response:
-    """The page for something missing or not allowed. `detail` may have a sentence about it."""
+async def _http_error(request: Request, error: Exception) -> Response:
+    """Render the error page for an HTTPException, with its `detail` if that is a custom message."""
     assert isinstance(error, HTTPException)
     known = error.status_code if error.status_code in (403, 404, 405, 413) else 400
-    own = error.detail if error.detail != HTTPException(error.status_code).detail else None
-    return page(request, "refusal.html", error.status_code, reason=f"refusal.{known}", sentence=own)
+    custom = error.detail if error.detail != HTTPException(error.status_code).detail else None
+    return page(request, "refusal.html", error.status_code, reason=f"refusal.{known}", sentence=custom)
 
 
-async def _fault(request: Request, _error: Exception) -> Response:
-    """The page for a fault of this program. The log has the traceback."""
+async def _server_error(request: Request, _error: Exception) -> Response:
+    """Render the error page for an unhandled exception. The traceback goes to the log."""
     return page(request, "refusal.html", 500, reason="refusal.500", sentence=None)

@@ -1,4 +1,4 @@
-"""Pages that need no session (signing in and out, choosing a language), and the gate before all others."""
+"""Routes that need no session (sign-in, sign-out, language), and middleware that requires one for all other routes."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ from ops.web.texts import LANGUAGES, wanted_language
 SIGN_IN: Final = "/entrar"
 SIGN_OUT: Final = "/salir"
 LOAD_ANEW: Final = 4000
-"""Closes a WebSocket: its page must be loaded again, because it lags behind or its session has ended."""
+"""WebSocket close code that tells the page to reload, because it has fallen behind or its session has ended."""
 
 UNSENT: Final = "enviado=no"
-"""In the address of SIGN_IN: a form was not sent, because the session had ended."""
+"""Query parameter of SIGN_IN: a form was not submitted because the session had ended."""
 
 LASTS: Final = "/sesion"
-"""Answers if a person is signed in, and leads to SIGN_IN otherwise."""
+"""Session check: responds with 204 if the person is signed in, and redirects to SIGN_IN otherwise."""
 
 STATUS: Final = "/status"
 USER_HEADER: Final = "X-Remote-User"
-"""The header with the name of the person whom the university's proxy has signed in."""
+"""Header in which the university's proxy passes the authenticated user name."""
 
 LANGUAGE: Final = "/idioma"
 _LANGUAGE_COOKIE: Final = "aulario-language"
@@ -42,16 +42,15 @@ Page = Callable[..., Response]
 
 
 class Gate:
-    """Leads people without a session to the page for signing in."""
+    """ASGI middleware that identifies the person, and redirects unauthenticated requests to the sign-in page."""
 
     def __init__(self, app: ASGIApp, people: People, others: Sequence[str] = ()) -> None:
-        """Below the paths `others`, a part of the application signs people in itself."""
+        """Wrap `app`. `others` lists path prefixes under which an application does its own authentication."""
         self._app = app
         self._people = people
         self._others = tuple(others)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """An ASGI application."""
         if scope["type"] == "lifespan":
             await self._app(scope, receive, send)
             return
@@ -59,7 +58,7 @@ class Gate:
         connection.state.people = self._people
         connection.state.person = self._person(connection)
         path = connection.url.path
-        if connection.state.person is not None or _is_open(path) or path.startswith(self._others):
+        if connection.state.person is not None or _is_public(path) or path.startswith(self._others):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
             await turn_away(WebSocket(scope, receive, send), LOAD_ANEW)
@@ -69,16 +68,15 @@ class Gate:
             where = f"{SIGN_IN}?to={quote(local(wanted), safe='/')}{'&' + UNSENT if is_form else ''}"
             await RedirectResponse(where, 303)(scope, receive, send)
 
-
     def _person(self, connection: HTTPConnection) -> Person | None:
         name = connection.headers.get(USER_HEADER)
         if name and is_from_proxy(connection.scope):
-            return self._people.named(_as_sent(name))
+            return self._people.named(_decode_header(name))
         return self._people.person(connection.cookies.get(cookie_name(connection), ""))
 
 
-def _as_sent(value: str) -> str:
-    """The text of a header. Starlette decodes headers as Latin-1; most proxies send UTF-8."""
+def _decode_header(value: str) -> str:
+    """Decode a header value as UTF-8 if possible. Starlette assumes Latin-1, but most proxies send UTF-8."""
     try:
         return value.encode("latin-1").decode()
     except UnicodeDecodeError:
@@ -86,34 +84,34 @@ def _as_sent(value: str) -> str:
 
 
 def person_of(connection: HTTPConnection) -> Person | None:
-    """The person who is signed in. Behind the gate it is never None."""
+    """Return the signed-in person. It is never None on routes that require a session."""
     person: Person | None = getattr(connection.state, "person", None)
     return person
 
 
 async def turn_away(websocket: WebSocket, code: int) -> None:
-    """Accept a WebSocket and close it with a code. A browser gets no code if it is closed before it is accepted."""
+    """Accept a WebSocket and close it with `code`. Browsers do not see the code unless it is accepted first."""
     await websocket.accept()
     await websocket.close(code)
 
 
 def language_of(request: HTTPConnection) -> str:
-    """The one of LANGUAGES that the reader chose, or else that the browser prefers."""
+    """Return the language that the reader selected, or else the browser's preferred one among LANGUAGES."""
     chosen = request.cookies.get(_LANGUAGE_COOKIE)
     return chosen if chosen in LANGUAGES else wanted_language(request.headers.get("accept-language", ""))
 
 
 def routes(page: Page) -> Sequence[BaseRoute]:
-    """The pages of this module, rendered by `page` (ops.web.server)."""
+    """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
-    def asked(request: Request, status: int, to: str, typed: str = "", error: str | None = None) -> Response:
+    def render_form(request: Request, status: int, to: str, typed: str = "", error: str | None = None) -> Response:
         people: People = request.state.people
         return page(request, "sign_in.html", status, to=to, typed=typed, error=error, link_command=people.link_command)
 
-    async def ask(request: Request) -> Response:
-        return asked(request, 200, request.query_params.get("to", "/"))
+    async def show_form(request: Request) -> Response:
+        return render_form(request, 200, request.query_params.get("to", "/"))
 
-    async def lasts(_request: Request) -> Response:
+    async def check_session(_request: Request) -> Response:
         return Response(status_code=204)
 
     async def sign_in(request: Request) -> Response:
@@ -123,52 +121,54 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         typed = str(form.get("code", ""))
         cookie = await run_in_threadpool(people.sign_in, typed)
         if cookie is None:
-            return asked(request, 403, to, typed, "session.wrong_code")
-        answer = RedirectResponse(_checked(to), 303)
-        set_cookie(request, answer, cookie_name(request), cookie, SESSION_S)
-        return answer
+            return render_form(request, 403, to, typed, "session.wrong_code")
+        response = RedirectResponse(_safe_redirect(to), 303)
+        set_cookie(request, response, cookie_name(request), cookie, SESSION_S)
+        return response
 
     async def sign_out(request: Request) -> Response:
-        answer = RedirectResponse(SIGN_IN, 303)
-        answer.delete_cookie(cookie_name(request))
-        return answer
+        response = RedirectResponse(SIGN_IN, 303)
+        response.delete_cookie(cookie_name(request))
+        return response
 
     async def choose_language(request: Request) -> Response:
         form = await form_of(request)
-        answer = RedirectResponse(_checked(str(form.get("to", "/"))), 303)
-        set_cookie(request, answer, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
-        return answer
+        response = RedirectResponse(_safe_redirect(str(form.get("to", "/"))), 303)
+        set_cookie(request, response, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
+        return response
 
     return [
-        Route(SIGN_IN, ask),
-        Route(LASTS, lasts),
+        Route(SIGN_IN, show_form),
+        Route(LASTS, check_session),
         Route(SIGN_IN, sign_in, methods=["POST"]),
         Route(SIGN_OUT, sign_out, methods=["POST"]),
         Route(LANGUAGE, choose_language, methods=["POST"]),
     ]
 
 
-def _is_open(path: str) -> bool:
+def _is_public(path: str) -> bool:
     return path in (SIGN_IN, SIGN_OUT, LANGUAGE, STATUS) or path.startswith("/static/")
 
 
 def cookie_name(connection: HTTPConnection) -> str:
-    """The name of this cluster's cookie. It has the port, because browsers share cookies among all ports of a host.
-    Pages and their WebSockets use the same one."""
+    """Return the name of this cluster's session cookie, which is the same for pages and their WebSockets.
+
+    The name includes the port, because browsers share cookies across all ports of a host.
+    """
     return f"aulario-{connection.url.port or connection.url.scheme.replace('ws', 'http')}"
 
 
 def set_cookie(request: Request, answer: Response, name: str, value: str, lasts_s: int, path: str = "/") -> None:
-    """Set a cookie that scripts cannot read."""
+    """Set an HttpOnly, SameSite=Lax cookie, marked Secure if the request used HTTPS."""
     is_secure = request.url.scheme == "https"
     answer.set_cookie(name, value, max_age=lasts_s, path=path, httponly=True, samesite="lax", secure=is_secure)
 
 
 def local(url: URL) -> str:
-    """The part of an address after the host."""
+    """Return the path and query of a URL."""
     return f"{url.path}?{url.query}" if url.query else url.path
 
 
-def _checked(path: str) -> str:
-    """The path if it is one of this site, or else `/`: `//host` and `/\\host` lead to another site."""
+def _safe_redirect(path: str) -> str:
+    """Return `path` if it is a local redirect target, or else `/`. `//host` and `/\\host` would leave this site."""
     return path if path.startswith("/") and path[1:2] not in ("/", "\\") and path.isprintable() else "/"

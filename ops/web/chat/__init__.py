@@ -1,1 +1,1 @@
-"""The pages of the chat: one for each person, who speaks with his own key."""
+"""Web pages of the chat. Each person has a page that connects with that person's key."""

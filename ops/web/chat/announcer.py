@@ -1,7 +1,7 @@
-"""Tells students which rooms they have: a program's group its own, and `Avisos` that a term is over.
+"""Announce room changes in the chat: allocations to each program's group, and closed terms to `Avisos`.
 
-The announcer reads what the pages know from the logs, and asks no server of the rooms. A file keeps the last event that
-was told, so that nothing is told twice: not after a start of the pages, nor after the messenger was away.
+The announcer uses the web server's read model and never queries a rooms server. It saves the last announced event in a
+file, so that a web server restart or a chat outage does not repeat announcements.
 """
 
 from __future__ import annotations
@@ -34,16 +34,16 @@ from projections.rooms.log_view import LogEvent
 
 TOLD: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
 LATE_MAX: Final = 100
-"""Of what happened while the messenger was away, at most this many events are told afterwards."""
+"""Maximum number of backlogged events announced after a chat outage."""
 
 CHANGES_MAX: Final = 10
-"""A message has at most this many changes. The page of the group shows all rooms."""
+"""Maximum number of room changes listed in one message. The group's page shows all rooms."""
 
 TRANSLATED_MAX: Final = 5_000
-"""Lines of messages that are known in all languages."""
+"""Maximum number of message lines in the translation cache."""
 
 RETOLD_MAX: Final = 1_000
-"""At a start, the messages of this many events are made again, to have them in all languages."""
+"""Number of past events whose messages are rebuilt at startup to fill the translation cache."""
 
 _WORD: Final = re.compile(r"[^\W\d_]{3}")
 
@@ -52,101 +52,107 @@ AGAIN_S: Final = 2.0
 
 
 class Announcer:
-    """Tells news from `start` to `stop`. `follower` knows the logs."""
+    """Background task that posts chat announcements for the log events that `follower` reads."""
 
     def __init__(self, follower: Follower, plans: Plans, place: Place) -> None:
         self._follower, self._plans, self._place = follower, plans, place
         self._path: Path = web_directory(place.campus) / "announced"
-        self._telling: asyncio.Task[None]
+        self._task: asyncio.Task[None]
         self._started_us = 0
         self._translations: OrderedDict[str, Mapping[str, str]] = OrderedDict()
 
     def in_language(self, text: str, language: str) -> str:
-        """A message of the announcer in a reader's language. Lines that are not known stay as they are."""
+        """Translate an announcement to `language`. Lines missing from the translation cache are left unchanged."""
         return "\n".join(self._translations.get(line, {}).get(language, line) for line in text.split("\n"))
 
     def start(self, sockets: Sockets) -> None:
-        """Begin. Returns at once."""
+        """Start the background task."""
         self._started_us = time.time_ns() // 1_000
-        self._telling = asyncio.create_task(self._tell(sockets))
+        self._task = asyncio.create_task(self._run(sockets))
 
     async def stop(self) -> None:
-        """End."""
-        self._telling.cancel()
+        """Cancel the background task and wait for it to end."""
+        self._task.cancel()
         with suppress(asyncio.CancelledError):
-            await self._telling
+            await self._task
 
-    async def _tell(self, sockets: Sockets) -> None:
+    async def _run(self, sockets: Sockets) -> None:
         while not self._follower.freshness().is_live:
             await asyncio.sleep(LOOK_S)
-        told_seq = self._told()
-        await self._learn()
-        speaker, operator = await self._voices(sockets)
+        announced_seq = self._load_position()
+        await self._warm_translations()
+        sender, operator = await self._connect(sockets)
         try:
             while True:
                 last_seq = self._follower.chronicle.seq
-                if last_seq > told_seq:
+                if last_seq > announced_seq:
                     events = self._follower.log.events(types=TOLD, limit=LATE_MAX)
-                    for event in reversed([one for one in events if one.seq > told_seq]):
-                        await self._announce(event, speaker, operator)
+                    for event in reversed([event for event in events if event.seq > announced_seq]):
+                        await self._announce(event, sender, operator)
                         write_whole(self._path, str(event.seq))
-                    told_seq = last_seq
-                    write_whole(self._path, str(told_seq))
+                    announced_seq = last_seq
+                    write_whole(self._path, str(announced_seq))
                 await asyncio.sleep(LOOK_S)
         finally:
-            await speaker.close()
+            await sender.close()
             await operator.close()
 
-    async def _voices(self, sockets: Sockets) -> tuple[User, Caller]:
-        """Who tells, and who makes the group of a new program. A chat that is being founded has no keys yet."""
+    async def _connect(self, sockets: Sockets) -> tuple[User, Caller]:
+        """Return the announcer's client and an operator client, which creates groups for new programs.
+
+        Waits until their keys exist, because the chat may still be being set up.
+        """
         config = self._place.config
         while True:
             with suppress(KeysError):
                 return User(config, ANNOUNCER, sockets, lambda _: None), Caller(config, OPERATOR, sockets)
             await asyncio.sleep(AGAIN_S)
 
-    def _told(self) -> int:
-        """The last event that was told. Without a file it is the last one before this start: what is old is no news."""
+    def _load_position(self) -> int:
+        """Return the sequence number of the last announced event.
+
+        If it was never saved, events from before this process started count as announced.
+        """
         try:
             return int(self._path.read_text())
         except (FileNotFoundError, ValueError):
             events = self._follower.log.events(types=TOLD, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 
-    async def _announce(self, event: LogEvent, speaker: User, operator: Caller) -> None:
-        """Send an event's messages, each until the messenger takes it."""
+    async def _announce(self, event: LogEvent, sender: User, operator: Caller) -> None:
+        """Send an event's messages, retrying each after transient failures."""
         for group, text in self._translated(event).items():
-            await self._send(group, text, speaker, operator)
+            await self._send(group, text, sender, operator)
 
-    async def _learn(self) -> None:
-        """Make the messages from before this start again, to have them in all languages."""
+    async def _warm_translations(self) -> None:
+        """Fill the translation cache by rebuilding the messages of past events."""
         for term in self._plans.terms():
-            self._know({language: texts_of(language)("chat.told.term", term=term) for language in LANGUAGES})
+            self._cache_line({language: texts_of(language)("chat.told.term", term=term) for language in LANGUAGES})
         for event in reversed(self._follower.log.events(types=TOLD, limit=RETOLD_MAX)):
             self._translated(event)
             await asyncio.sleep(0)
 
     def _translated(self, event: LogEvent) -> Mapping[str, str]:
-        """An event's messages in the first language, which are known in all of them from then on."""
+        """Return an event's messages by group in the default language, and cache their translations."""
         every = {language: self._messages(event, texts_of(language)) for language in LANGUAGES}
         for group in every[LANGUAGES[0]]:
             for lines in zip(*(messages[group].split("\n") for messages in every.values()), strict=True):
-                self._know(dict(zip(LANGUAGES, lines, strict=True)))
+                self._cache_line(dict(zip(LANGUAGES, lines, strict=True)))
         return every[LANGUAGES[0]]
 
-    def _know(self, line: Mapping[str, str]) -> None:
+    def _cache_line(self, line: Mapping[str, str]) -> None:
         self._translations[line[LANGUAGES[0]]] = line
         if len(self._translations) > TRANSLATED_MAX:
             self._translations.popitem(last=False)
 
-    async def _send(self, group: str, text: str, speaker: User, operator: Caller) -> None:
-        unsure: Message | None = None
+    async def _send(self, group: str, text: str, sender: User, operator: Caller) -> None:
+        unconfirmed: Message | None = None
         while True:
             try:
-                await (speaker.send(group, text) if unsure is None else speaker.send_again(unsure))
+                await (sender.send(group, text) if unconfirmed is None else sender.send_again(unconfirmed))
                 return
             except NotKnown as failed:
-                unsure = failed.message
+                unconfirmed = failed.message
             except Failed as failed:
                 if failed.code == UNKNOWN_GROUP:
                     with suppress(Failed):
@@ -156,39 +162,40 @@ class Announcer:
             await asyncio.sleep(AGAIN_S)
 
     def _messages(self, event: LogEvent, say: Texts) -> Mapping[str, str]:
-        """What each group is told of an event."""
+        """Return the announcement of an event for each affected group."""
         if event.type == "TermClosed":
             return {NOTICES: say("chat.told.TermClosed", term=event.body["term"])}
         if event.type == "Corrected":
             return self._corrections(event, say)
-        assert event.request is not None, "all others in TOLD are about a request"
+        assert event.request is not None, "the remaining event types in TOLD must refer to a request"
         story = self._follower.requests.story(event.request)
-        assert story is not None, "the log has told of it"
+        assert story is not None, "a request in the log must be in the read model"
         given = (*story.classrooms, *story.mobile, *story.labs) if event.type == "Confirmed" else story.rooms
-        rooms, when = self._named(story.term, given), hours_in_words(story.hours, say) or say("reason.all_week")
-        told = say(f"chat.told.{event.type}", program=_called(story.program, [story.group]), rooms=rooms, when=when)
+        rooms, when = self._room_names(story.term, given), hours_in_words(story.hours, say) or say("reason.all_week")
+        section = _section_names(story.program, [story.group])
+        line = say(f"chat.told.{event.type}", program=section, rooms=rooms, when=when)
         reason = reason_in_words(story.ended, say) if event.type == "Released" and story.ended else ""
-        return {story.program: self._message(story.term, [told], reason, say)}
+        return {story.program: self._message(story.term, [line], reason, say)}
 
     def _corrections(self, event: LogEvent, say: Texts) -> Mapping[str, str]:
-        """Of each program that has other rooms now, which ones."""
+        """Return a message for each program whose rooms a correction changed."""
         term, reason = event.body["term"], event.body["reason"]
         groups: defaultdict[str, defaultdict[tuple[str, str | None], list[str]]]
-        groups = defaultdict(lambda: defaultdict(list))  # by program, of each change
+        groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room)
         for number in self._follower.log.moved(event.seq):
             story = self._follower.requests.story(number)
-            assert story is not None, "what has rooms was asked for"
-            for one in story.corrections:
-                if one.seq == event.seq:
-                    groups[story.program][one.room, one.to].append(story.group)
+            assert story is not None, "a moved allocation must have a request"
+            for correction in story.corrections:
+                if correction.seq == event.seq:
+                    groups[story.program][correction.room, correction.to].append(story.group)
         messages = {}
         for program, changes in groups.items():
             lines = [
                 say(
-                    f"chat.told.{'moved' if to else 'given_back'}", program=_called(program, those),
-                    room=self._named(term, [room]), to=self._named(term, [to] if to else []),
+                    f"chat.told.{'moved' if to else 'given_back'}", program=_section_names(program, sections),
+                    room=self._room_names(term, [room]), to=self._room_names(term, [to] if to else []),
                 )
-                for (room, to), those in islice(changes.items(), CHANGES_MAX)
+                for (room, to), sections in islice(changes.items(), CHANGES_MAX)
             ]  # fmt: skip
             if more := len(changes) - len(lines):
                 lines.append(say("reason.more", count=more))
@@ -196,17 +203,16 @@ class Announcer:
         return messages
 
     def _message(self, term: str, lines: Sequence[str], reason: str, say: Texts) -> str:
-        """What happened, with the reason if there is one. The present term is not named."""
+        """Join `lines` into a message, with the reason if there is one and the term unless it is the current one."""
         before = [] if term == self._plans.usual else [say("chat.told.term", term=term)]
         return "\n".join([*before, *lines, *([say("chat.told.reason", reason=reason)] if reason else [])])
 
-    def _named(self, term: str, ids: Collection[str]) -> str:
-        """Rooms as a student finds them."""
+    def _room_names(self, term: str, ids: Collection[str]) -> str:
+        """Format rooms for students, including their buildings."""
         return rooms_named([room for room in self._follower.chronicle.terms[term].catalog.rooms if room.id in ids])
 
 
-def _called(program: str, groups: Sequence[str]) -> str:
-    """Groups as the program's students call them: `Álgebra 01`. If they are only numbers, the program's name comes
-    first."""
+def _section_names(program: str, groups: Sequence[str]) -> str:
+    """Format section names for students, such as `Álgebra 01`. Names without a word are prefixed with the program."""
     names = ", ".join(filter(None, groups))
     return names if _WORD.search(names) else f"{program} {names}".rstrip()

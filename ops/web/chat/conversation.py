@@ -1,7 +1,7 @@
-"""One open page: what its person does there is asked of the messenger, and what happens is shown.
+"""WebSocket handler for one open chat page: forward its requests to the chat and push events back to it.
 
-News come over a WebSocket, which stays open while the page is hidden. Earlier messages come from the storage. If a
-browser stops answering the server's pings, its user counts as gone. Loading the page anew does not count.
+The WebSocket stays open while the page is hidden. Message history is read from the stores. A user goes offline if their
+browser stops answering pings, but not when they reload the page.
 """
 
 from __future__ import annotations
@@ -32,29 +32,28 @@ from ops.web.chat.stored import StoredMessages
 from ops.web.texts import Texts, clock, moment
 
 WAITING_MAX: Final = 1_000
-"""Frames for a browser that does not take them. With more of them its page must open anew."""
+"""Maximum number of frames queued for a slow browser. Beyond it, the page must reconnect."""
 
 UNDER_WAY_MAX: Final = 20
-"""Requests of one page that are carried out at a time."""
+"""Maximum number of concurrent requests per page."""
 
 LOOK_S: Final = 1.0
-"""Between two looks at a page's session and at its program's rooms, and before a messenger that did not answer is asked
-again."""
+"""Interval between checks of a page's session and its program's rooms, and between retries if the chat is down."""
 
 OVER: Final = 4001
-"""How a WebSocket ends that is not to be opened again: its session is over."""
+"""WebSocket close code: the session has ended, so the page must not reconnect."""
 
 LOST: Final = (1005, 1006)
-"""How a WebSocket ends whose browser did not say why: it has died, or does not answer any more."""
+"""WebSocket close codes for a browser that crashed or stopped responding."""
 
 SEND: Final = "send"
-"""What a page asks for is finished after the page was closed, if it is this."""
+"""The only request type that runs to completion if the page is closed."""
 
 Frame: TypeAlias = Mapping[str, Any]
 
 
 class Shared(NamedTuple):
-    """What all open pages have in common."""
+    """Objects shared by all open chat pages."""
 
     place: Place
     rooms: ProgramRooms
@@ -63,53 +62,53 @@ class Shared(NamedTuple):
 
 
 class Conversation:
-    """Of one WebSocket."""
+    """Serve one chat page over its WebSocket."""
 
     def __init__(
         self, websocket: WebSocket, who: Principal, shared: Shared, sockets: Sockets, stored: StoredMessages, say: Texts
     ) -> None:
-        """Raises KeysError."""
+        """Create the chat client for the role of `who`. Raises KeysError."""
         self._stored = stored
         self._websocket, self._who, self._shared, self._say = websocket, who, shared, say
         self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
-        self._under_way: set[asyncio.Task[None]] = set()
+        self._in_flight: set[asyncio.Task[None]] = set()
         self._group = ""
-        """The group that the page shows."""
+        """The group currently shown on the page."""
 
-        self._own: Collection[str] = ()
-        """The groups whose messages a user may read."""
+        self._own_groups: Collection[str] = ()
+        """The groups whose messages this user may read."""
 
         self._rooms: Shown | None = None
         self._person: User | Censor | Advertiser
         config = shared.place.config
         if who.kind == USER:
-            self._person = User(config, who.name, sockets, self._show)
+            self._person = User(config, who.name, sockets, self._on_event)
         elif who.kind == CENSOR:
-            self._person = Censor(config, who.name, sockets, self._show)
+            self._person = Censor(config, who.name, sockets, self._on_event)
         else:
             self._person = Advertiser(config, who.name, sockets)
 
     async def run(self, lasts: Callable[[], bool]) -> None:
-        """Serve the page until it is closed, or until `lasts` says that its session is over."""
+        """Serve the page until it closes, or until `lasts` returns False because the session has ended."""
         await self._websocket.accept()
-        telling = asyncio.create_task(self._tell(lasts))
+        sender = asyncio.create_task(self._send_frames(lasts))
         try:
             while (message := await self._websocket.receive())["type"] == "websocket.receive":
-                self._take(message.get("text") or "")
+                self._on_text(message.get("text") or "")
             if message.get("code") in LOST and isinstance(self._person, User):
                 with suppress(Failed):
                     await self._person.logout()
         finally:
-            telling.cancel()
-            sending = [task for task in self._under_way if task.get_name() == SEND]
-            for task in self._under_way.difference(sending):
+            sender.cancel()
+            sending = [task for task in self._in_flight if task.get_name() == SEND]
+            for task in self._in_flight.difference(sending):
                 task.cancel()
             await asyncio.gather(*sending)
             await self._person.close()
 
     # -- to the page
 
-    async def _tell(self, lasts: Callable[[], bool]) -> None:
+    async def _send_frames(self, lasts: Callable[[], bool]) -> None:
         with suppress(WebSocketDisconnect):
             while lasts():
                 self._show_rooms()
@@ -119,8 +118,8 @@ class Conversation:
                     if frame is None:
                         await self._websocket.close()
                         return
-                    for one in await self._missed_by_group(frame) if frame["tipo"] == "MISSED" else [frame]:
-                        await self._websocket.send_json(one)
+                    for outgoing in await self._missed_by_group(frame) if frame["tipo"] == "MISSED" else [frame]:
+                        await self._websocket.send_json(outgoing)
             await self._websocket.close(OVER)
 
     def _push(self, frame: Frame | None) -> None:
@@ -129,66 +128,70 @@ class Conversation:
             frame = None
         self._frames.put_nowait(frame)
 
-    def _show(self, event: Event) -> None:
-        kind, said = event
-        if "text" in said:
-            said = self._readable(said)
+    def _on_event(self, event: Event) -> None:
+        kind, fields = event
+        if "text" in fields:
+            fields = self._for_display(fields)
         elif kind == "GROUPS":
-            self._own = self._in_order(said["shown"])
-            said = {**said, "own": self._own}
-        elif kind == "MISSED" and "numbers" not in said:
-            self._push(None)  # this process was too slow: the page comes back, and hears what it lacks
+            self._own_groups = self._sort_groups(fields["shown"])
+            fields = {**fields, "own": self._own_groups}
+        elif kind == "MISSED" and "numbers" not in fields:
+            self._push(None)  # this process dropped events; make the page reconnect to catch up
             return
-        self._push({**said, "tipo": kind})
+        self._push({**fields, "tipo": kind})
 
-    def _readable(self, said: Frame) -> Frame:
-        """A message as the page shows it."""
-        text = said["text"]
-        if said["author"] == ANNOUNCER:
+    def _for_display(self, fields: Frame) -> Frame:
+        """Add a message's display time, and translate it if it is an announcement."""
+        text = fields["text"]
+        if fields["author"] == ANNOUNCER:
             text = self._shared.announcer.in_language(text, self._say.language)
-        return {**said, "text": text, "clock": moment(said["at_us"])[:-3]}
+        return {**fields, "text": text, "clock": moment(fields["at_us"])[:-3]}
 
     async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
-        """For each group the messages that did not reach the page, and how many others wrote. Later frames wait: a page
-        that is closed before it has them misses them again."""
+        """Return a MISSED frame per group, with the missed messages and how many of them others wrote.
+
+        Later frames wait for these, so that a page closed before it receives them is told of the same messages again.
+        """
         numbers: Mapping[str, Sequence[int]] = frame["numbers"]
         found = await asyncio.gather(*(self._stored.read(group, wanted) for group, wanted in numbers.items()))
         return [
             {
                 "tipo": "MISSED",
                 "group": group,
-                "count": len(wanted) - sum(one.author == str(self._who) for one in records),
-                "messages": [self._message_of(one) for one in records],
+                "count": len(wanted) - sum(record.author == str(self._who) for record in records),
+                "messages": [self._message_of(record) for record in records],
             }
             for (group, wanted), records in zip(numbers.items(), found, strict=True)
         ]
 
-    async def _earlier(self, group: str) -> Sequence[Frame]:
-        """The last messages of a group. A person who may not read it gets only their own. Raises Failed."""
-        is_reader = isinstance(self._person, Censor) or group in self._own
+    async def _history(self, group: str) -> Sequence[Frame]:
+        """Return a group's recent messages, or only the person's own if they may not read it. Raises Failed."""
+        is_reader = isinstance(self._person, Censor) or group in self._own_groups
         records = await self._stored.latest(group)
-        return [self._message_of(one) for one in records if is_reader or one.author == str(self._who)]
+        return [self._message_of(record) for record in records if is_reader or record.author == str(self._who)]
 
     def _message_of(self, record: Record) -> Frame:
         kind, _, author = record.author.partition(":")
-        said = {"group": record.group, "number": record.number, "author": author, "text": record.text}
+        fields = {"group": record.group, "number": record.number, "author": author, "text": record.text}
         tipo = "ADVERT" if kind == ADVERTISER else "MESSAGE"
-        return {**self._readable({**said, "at_us": record.sent_us}), "tipo": tipo}
+        return {**self._for_display({**fields, "at_us": record.sent_us}), "tipo": tipo}
 
-    def _in_order(self, groups: Iterable[str]) -> Sequence[str]:
-        """The groups of programs first: their rooms are what most people look for."""
+    def _sort_groups(self, groups: Iterable[str]) -> Sequence[str]:
+        """Sort groups by name, with programs first, because most people come to look up their program's rooms."""
         return sorted(groups, key=lambda group: (not self._shared.rooms.is_program(group), plain(group)))
 
     def _show_rooms(self) -> None:
-        """Show the rooms of the program whose group is on the page, if they are not those that the page shows."""
+        """Push the rooms of the displayed group's program if they have changed."""
         rooms = self._shared.rooms.of(self._group, self._say)
         if rooms is not None and rooms != self._rooms:
             self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})
         self._rooms = rooms
 
     async def _enter(self, shown: Any) -> Mapping[str, Any]:
-        """Sign in, again until the messenger answers. `shown` says which messages the page has, as User.login takes it.
-        Raises Failed."""
+        """Log in, retrying until the chat responds. Return the person's own groups and all groups.
+
+        `shown` identifies the messages that the page already has, as in `User.login`. Raises Failed.
+        """
         while True:
             try:
                 every = await self._person.groups()
@@ -199,65 +202,65 @@ class Conversation:
                 self._push({"tipo": "AWAY"})
                 await asyncio.sleep(LOOK_S)
             else:
-                self._own = self._in_order(own)
-                return {"own": self._own, "every": every}
+                self._own_groups = self._sort_groups(own)
+                return {"own": self._own_groups, "every": every}
 
     # -- from the page
 
-    def _take(self, text: str) -> None:
+    def _on_text(self, text: str) -> None:
         try:
-            said = json.loads(text)
+            fields = json.loads(text)
         except ValueError:
             return
-        if isinstance(said, dict) and len(self._under_way) < UNDER_WAY_MAX:
-            task = asyncio.create_task(self._answer(said), name=str(said.get("do")))
-            self._under_way.add(task)
-            task.add_done_callback(self._under_way.discard)
+        if isinstance(fields, dict) and len(self._in_flight) < UNDER_WAY_MAX:
+            task = asyncio.create_task(self._handle(fields), name=str(fields.get("do")))
+            self._in_flight.add(task)
+            task.add_done_callback(self._in_flight.discard)
 
-    async def _answer(self, said: Mapping[str, Any]) -> None:
-        """Do what the page asks, and say what came of it, under the number that it gave."""
+    async def _handle(self, fields: Mapping[str, Any]) -> None:
+        """Handle a request from the page and push the result with the request's id."""
         try:
-            frame = {"tipo": "DONE", "clock": clock(time.time_ns() // 1_000)[:5], **await self._do(said)}
+            frame = {"tipo": "DONE", "clock": clock(time.time_ns() // 1_000)[:5], **await self._execute(fields)}
         except Failed as failed:
-            frame = {"tipo": "NOT_KNOWN" if failed.code == NOT_KNOWN else "FAILED", "why": self._why(failed)}
-        self._push({**frame, "id": said.get("id")})
+            frame = {"tipo": "NOT_KNOWN" if failed.code == NOT_KNOWN else "FAILED", "why": self._error_text(failed)}
+        self._push({**frame, "id": fields.get("id")})
 
-    async def _do(self, said: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Raises Failed."""
-        group, text, shown = str(said.get("group", "")), str(said.get("text", "")), said.get("shown")
-        match self._person, said.get("do"):
+    async def _execute(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Execute a request from the page and return the fields of its reply. Raises Failed."""
+        group, text, shown = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
+        match self._person, fields.get("do"):
             case _, "enter":
                 return await self._enter(shown)
             case _, "show":
                 self._group, self._rooms = group, None
                 self._show_rooms()
-                return {"messages": await self._earlier(group)} if said.get("earlier") else {}
+                return {"messages": await self._history(group)} if fields.get("earlier") else {}
             case (User() | Advertiser()) as writer, "send":
-                name = str(self._who), str(said.get("name"))
+                name = str(self._who), str(fields.get("name"))
                 screens = await self._shared.sendings.send(writer, name, group, text)
                 return {"screens": screens}
             case User() as user, "members":
                 found = await user.members(group)
-                people = [one for one in found["members"] if one != ANNOUNCER]
+                people = [member for member in found["members"] if member != ANNOUNCER]
                 return {**found, "members": people, "count": found["count"] - (group == NOTICES)}
             case User() as user, "leave":
                 await user.logout()
             case Censor() as censor, "follow":
                 await censor.follow(group, shown)
                 notes = notes_of(self._shared.place.directory, self._who.name, group)
-                return {"notes": [{**one, "clock": moment(_us(one["time"]))} for one in notes]}
+                return {"notes": [{**note, "clock": moment(_timestamp_us(note["time"]))} for note in notes]}
             case Censor() as censor, "leave":
                 await censor.stop()
             case Censor(), "note":
-                about = {"group": group, "number": said.get("number"), "author": said.get("author"), "text": text}
-                take_note(self._shared.place.directory, self._who.name, about, str(said.get("note", "")))
+                about = {"group": group, "number": fields.get("number"), "author": fields.get("author"), "text": text}
+                take_note(self._shared.place.directory, self._who.name, about, str(fields.get("note", "")))
         return {}
 
-    def _why(self, failed: Failed) -> str:
+    def _error_text(self, failed: Failed) -> str:
         known = self._say.table("chat.failed")
         code = UNREACHABLE if failed.code in (NOT_ACTIVE, NO_QUORUM) else failed.code
         return self._say(f"chat.failed.{code if code in known else 'other'}", code=failed.code)
 
 
-def _us(time: str) -> int:
+def _timestamp_us(time: str) -> int:
     return round(datetime.fromisoformat(time).timestamp()) * 1_000_000

@@ -1,4 +1,4 @@
-"""How many pages of the messenger are open."""
+"""Limit the number of open chat pages."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ from nodes.keys.principals import Principal
 
 PAGES_MAX: Final = 1_000
 KEPT_S: Final = 60.0
-"""A person who has closed the last page can open one again for so long, even if there are too many."""
+"""How long after closing a page a person can still reopen one when the limit has been reached."""
 
 
 class OpenPages:
-    """The open pages by person. If there are PAGES_MAX, nobody new gets one, but whoever is in stays in."""
+    """Count open pages per person. At PAGES_MAX, new people are refused, but those already connected are not."""
 
     def __init__(self) -> None:
         self._pages = Counter[Principal]()
-        self._left_s: dict[Principal, float] = {}
+        self._closed_at_s: dict[Principal, float] = {}
 
     def open(self, who: Principal) -> bool:
-        """Whether the person gets one more page."""
-        is_in = self._pages[who] > 0 or time.monotonic() < self._left_s.get(who, 0.0) + KEPT_S
-        if self._pages.total() >= PAGES_MAX and not is_in:
+        """Count a new page and return True, or return False if it is refused."""
+        is_connected = self._pages[who] > 0 or time.monotonic() < self._closed_at_s.get(who, 0.0) + KEPT_S
+        if self._pages.total() >= PAGES_MAX and not is_connected:
             return False
         self._pages[who] += 1
         return True
 
     def close(self, who: Principal) -> None:
-        """One of the person's pages is closed."""
+        """Record that one of the person's pages has closed."""
         self._pages[who] -= 1
-        self._left_s[who] = time.monotonic()
+        self._closed_at_s[who] = time.monotonic()

@@ -1,4 +1,4 @@
-"""What the messenger brings to the pages: `/chat/NAME/` for each of its people, and `/mensajes`, which leads there."""
+"""Routes of the chat's web interface: `/chat/NAME/` for each person, and `/mensajes`, which links to those pages."""
 
 from __future__ import annotations
 
@@ -30,22 +30,22 @@ from ops.web.sessions import person_of
 
 PATH: Final = f"/{CHAT}/"
 TRY_LATER: Final = 1013
-"""RFC 6455's code for a WebSocket that was refused for too much to do."""
+"""WebSocket close code "Try Again Later", sent when too many pages are open."""
 
 
 def part(shared: Shared) -> Part:
-    """The part that `aulario web` serves if there is a messenger."""
+    """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
     people, open_pages = ChatPeople(shared.place), OpenPages()
     sockets: Sockets
     stored: StoredMessages
 
     def signed_in(connection: HTTPConnection) -> Principal | None:
-        """By the university, or else with a session of this page."""
+        """Return the principal authenticated for this page by the university's proxy or a session cookie, if any."""
         name = connection.path_params["name"]
-        own = next((one for one in people.of_university(person_of(connection)) if one.name == name), None)
-        return own or people.with_session(name, connection.cookies.get(_cookie_name(connection), ""))
+        by_proxy = next((who for who in people.of_university(person_of(connection)) if who.name == name), None)
+        return by_proxy or people.with_session(name, connection.cookies.get(_cookie_name(connection), ""))
 
-    def entrance(request: Request, status: int, typed: str = "", error: str | None = None) -> Response:
+    def sign_in_form(request: Request, status: int, typed: str = "", error: str | None = None) -> Response:
         return page(
             request, "sign_in.html", status, to="", typed=typed, error=error, person=None, action=request.url.path,
             how="chat.sign_in.how", link_command=None,
@@ -54,7 +54,7 @@ def part(shared: Shared) -> Part:
     async def show(request: Request) -> Response:
         who = signed_in(request)
         if who is None:
-            return entrance(request, 200)
+            return sign_in_form(request, 200)
         has_session = who not in people.of_university(person_of(request))
         return page(request, "chat/chat.html", person=None, who=who, has_session=has_session)
 
@@ -62,18 +62,18 @@ def part(shared: Shared) -> Part:
         name, typed = request.path_params["name"], str((await form_of(request)).get("code", ""))
         cookie = await run_in_threadpool(people.sign_in, name, typed)
         if cookie is None:
-            return entrance(request, 403, typed, "chat.sign_in.wrong_code")
-        answer = RedirectResponse(page_path(name), 303)
-        sessions.set_cookie(request, answer, _cookie_name(request), cookie, SESSION_S, page_path(name))
-        return answer
+            return sign_in_form(request, 403, typed, "chat.sign_in.wrong_code")
+        response = RedirectResponse(page_path(name), 303)
+        sessions.set_cookie(request, response, _cookie_name(request), cookie, SESSION_S, page_path(name))
+        return response
 
     async def sign_out(request: Request) -> Response:
         path = page_path(request.path_params["name"])
-        answer = RedirectResponse(path, 303)
-        answer.delete_cookie(_cookie_name(request), path)
-        return answer
+        response = RedirectResponse(path, 303)
+        response.delete_cookie(_cookie_name(request), path)
+        return response
 
-    async def converse(websocket: WebSocket) -> None:
+    async def serve_websocket(websocket: WebSocket) -> None:
         who = signed_in(websocket)
         if who is None or not open_pages.open(who):
             await sessions.turn_away(websocket, sessions.LOAD_ANEW if who is None else TRY_LATER)
@@ -102,7 +102,7 @@ def part(shared: Shared) -> Part:
             Route(PATH + "{name}/", show),
             Route(PATH + "{name}/", sign_in, methods=["POST"]),
             Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
-            WebSocketRoute(PATH + "{name}/vivo", converse),
+            WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
         navigation=[Entry(people_page.PATH, "chat.people.title")],
         running=running,

@@ -1,7 +1,8 @@
-"""Who is signed in at which page of the messenger.
+"""Authentication for chat pages.
 
-Each person has a path and a cookie for it, so several pages can be open side by side in one browser. That keeps windows
-apart, not people who distrust each other. Who is signed in by the university needs neither link nor cookie.
+Each person has their own path and cookie, so one browser can have several people's pages open. This keeps windows
+apart, but is not a security boundary between people who share a browser. People authenticated by the university's proxy
+need neither a link nor a cookie.
 """
 
 from __future__ import annotations
@@ -25,57 +26,61 @@ SESSION_S: Final = 30 * 24 * 3600
 
 
 class ChatPeople:
-    """The people of one messenger."""
+    """List a chat's participants and manage their sign-in codes and sessions."""
 
     def __init__(self, place: Place) -> None:
-        """Raises OSError."""
+        """Load the cookie signing key. Raises OSError."""
         self._keys: Path = place.config.keys
         self._campus = place.campus
         self._signer: URLSafeTimedSerializer = signer_of(place.campus, "chat")
         self._fingerprints: dict[Principal, str] = {}
 
     def everyone(self) -> Sequence[Principal]:
-        """All who may take part, by name. Raises OSError."""
+        """Return all participants except the announcer, sorted by name. Raises OSError."""
         found = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
-        return sorted((one for one in found if one and one.kind in PERSONS), key=lambda one: (plain(one.name), one))
+        return sorted((who for who in found if who and who.kind in PERSONS), key=lambda who: (plain(who.name), who))
 
     def new_code(self, person: Principal) -> str:
-        """What signs that person in, once. Raises KeysError, OSError."""
-        load_secret(self._keys, person)  # or its error says that there is no such person
+        """Create a single-use sign-in code for `person`. Raises KeysError or OSError."""
+        load_secret(self._keys, person)  # raises if there is no such person
         return new_code(self._campus, str(person), expires=False)
 
     def sign_in(self, name: str, code: str) -> str | None:
-        """The cookie of a new session at the page of `name`; None if the code was not made for it, or its person may
-        no longer take part. Raises OSError."""
-        owner = _person(take(self._campus, code, expires=False) or "")
-        if owner is None or owner.name != name or not self._is_let_in(owner):
+        """Redeem a code for the page of `name` and return the session cookie.
+
+        Return None if the code is not valid for that page or the person has been removed. Raises OSError.
+        """
+        owner = _parse_person(take(self._campus, code, expires=False) or "")
+        if owner is None or owner.name != name or not self._has_allowed_key(owner):
             return None
         cookie = self._signer.dumps([str(owner), self._fingerprints[owner]])
         assert isinstance(cookie, str)
         return cookie
 
     def with_session(self, name: str, cookie: str) -> Principal | None:
-        """The person of a cookie, if it belongs to the page of `name` and the person's key is still let in."""
+        """Return a cookie's principal if it is valid for the page of `name` and its key is still allowed."""
         try:
             text, fingerprint = self._signer.loads(cookie, max_age=SESSION_S)
         except (BadData, ValueError, TypeError):
             return None
-        owner = _person(text)
+        owner = _parse_person(text)
         is_same = owner is not None and owner.name == name and self._is_allowed(owner, fingerprint)
         return owner if is_same else None
 
     def of_university(self, person: Person | None) -> Sequence[Principal]:
-        """As whom a person takes part whom the university has signed in: as the configuration says, or else as the user
-        of the same name."""
+        """Return the chat principals of a person authenticated by the university's proxy.
+
+        These are the principals listed in the configuration, or else the user with the same name.
+        """
         if person is None or person.name is None:
             return ()
-        listed = [one for one in person.speaks_as if one.kind in PERSONS]
-        if not listed and (named := _person(f"{USER}:{composed(person.name)}")):
+        listed = [who for who in person.speaks_as if who.kind in PERSONS]
+        if not listed and (named := _parse_person(f"{USER}:{composed(person.name)}")):
             listed = [named]
-        return [one for one in listed if self._is_let_in(one)]
+        return [who for who in listed if self._has_allowed_key(who)]
 
-    def _is_let_in(self, owner: Principal) -> bool:
-        """Whether the person's key is on this machine and let in."""
+    def _has_allowed_key(self, owner: Principal) -> bool:
+        """Return whether the person has an allowed key on this machine."""
         if owner not in self._fingerprints or not self._is_allowed(owner, self._fingerprints[owner]):
             try:
                 self._fingerprints[owner] = load_secret(self._keys, owner).public.fingerprint
@@ -87,7 +92,7 @@ class ChatPeople:
         return (allowed_directory(self._keys) / f"{file_name(owner)}.{fingerprint}.toml").exists()
 
 
-def _person(text: str) -> Principal | None:
+def _parse_person(text: str) -> Principal | None:
     try:
         owner = principal(text, KINDS)
     except ValueError:

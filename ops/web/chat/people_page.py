@@ -1,4 +1,4 @@
-"""/mensajes: leads people whom the university has signed in to their pages, and gives operators links for others."""
+"""`/mensajes`: send proxy-authenticated people to their chat pages, and let operators create sign-in links."""
 
 from __future__ import annotations
 
@@ -26,32 +26,33 @@ SHOWN_MAX: Final = 50
 
 
 def page_path(name: str) -> str:
-    """Where a person's page is."""
+    """Return the path of a person's chat page."""
     return f"/chat/{quote(name, safe='')}/"
 
 
 def routes(people: ChatPeople) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of `/mensajes`."""
 
-    def found(typed: str) -> Sequence[Principal]:
-        return [one for one in people.everyone() if plain(typed) in plain(one.name)]
+    def search(typed: str) -> Sequence[Principal]:
+        return [who for who in people.everyone() if plain(typed) in plain(who.name)]
 
     def show(request: Request, typed: str, links: Mapping[Principal, str]) -> Response:
-        matching = found(typed)
+        matching = search(typed)
         return page(
             request, "chat/people.html", typed=typed, links=links, count=len(matching), people=matching[:SHOWN_MAX],
             own=people.of_university(person_of(request)), is_operator=True, page_path=page_path,
         )  # fmt: skip
 
     def new_link(request: Request, person: Principal) -> str:
-        """An address as this operator's browser calls the pages."""
+        """Create a sign-in link with the host name that the operator's browser used, and record it in the audit trail.
+        """
         operator = person_of(request)
-        assert operator is not None, "the gate lets nobody else in"
+        assert operator is not None, "this route requires a signed-in person"
         request.state.people.note(operator, "made a link", whose=str(person))
         host = f"{request.url.scheme}://{request.headers['host']}"
         return f"{host}{page_path(person.name)}#{people.new_code(person)}"
 
-    async def ask(request: Request) -> Response:
+    async def index(request: Request) -> Response:
         own = people.of_university(person_of(request))
         if operator_of(person_of(request)) is not None:
             return await run_in_threadpool(show, request, request.query_params.get("q", ""), {})
@@ -59,17 +60,17 @@ def routes(people: ChatPeople) -> Sequence[BaseRoute]:
             return RedirectResponse(page_path(own[0].name), 303)
         return page(request, "chat/people.html", own=own, is_operator=False, page_path=page_path)
 
-    async def make(request: Request) -> Response:
+    async def create_links(request: Request) -> Response:
         if operator_of(person_of(request)) is None:
             raise HTTPException(403)
         form, say = await form_of(request), texts_in(request)
         typed, wanted = str(form.get("q", "")), str(form.get("persona", ""))
-        chosen = [one for one in await run_in_threadpool(found, typed) if wanted in ("", str(one))]
+        chosen = [who for who in await run_in_threadpool(search, typed) if wanted in ("", str(who))]
         if wanted:
             links = {person: new_link(request, person) for person in chosen}
             return await run_in_threadpool(show, request, typed, links)
         heads = [say(f"chat.people.{name}") for name in ("name", "role", "link")]
-        rows = [(one.name, say(f"chat.roles.{one.kind}"), new_link(request, one)) for one in chosen]
+        rows = [(who.name, say(f"chat.roles.{who.kind}"), new_link(request, who)) for who in chosen]
         return file_of(say("chat.people.file"), "links.xlsx", heads, rows)
 
-    return [Route(PATH, ask), Route(PATH, make, methods=["POST"])]
+    return [Route(PATH, index), Route(PATH, create_links, methods=["POST"])]

@@ -1,4 +1,4 @@
-"""Which rooms a program has now, as its group's page shows them: the present classes first."""
+"""A program's current room schedule, as shown on its group's chat page: ongoing and upcoming classes first."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from projections.rooms.names import in_order
 from projections.rooms.week import Meeting, week_of
 
 SHARE: Final = 10
-"""Reading all meetings anew takes at most one part in so many of the time."""
+"""Reloading the meetings may take at most 1/SHARE of the elapsed time."""
 
 AT_ONCE: Final = 6
-"""So many lines a page shows at once, with the names of days: a phone has space for them."""
+"""Number of lines, including day headings, that are shown without expanding. This many fit on a phone."""
 
 
 class Line(NamedTuple):
-    """At these times the program has these rooms, for this group of its students. `times` and `group` may be empty."""
+    """One schedule line: times, rooms and section (`group`). `times` and `group` may be empty."""
 
     times: str
     rooms: str
@@ -37,14 +37,14 @@ class Line(NamedTuple):
 
 
 class Day(NamedTuple):
-    """A heading, such as *Today*, with its lines."""
+    """A day's heading, such as *Today*, and its schedule lines."""
 
     name: str
     lines: Sequence[Line]
 
 
 class Shown(NamedTuple):
-    """What a page shows of a program's rooms: the present classes and the next ones at once, `later` on request."""
+    """A program's schedule for display: `now` has the ongoing and next classes, `later` the collapsed remainder."""
 
     term: str
     now: Sequence[Day]
@@ -52,70 +52,74 @@ class Shown(NamedTuple):
 
 
 class ProgramRooms:
-    """The rooms of every program. They are read from the log that `follower` keeps up to date; no server is asked."""
+    """Cache every program's schedule, computed from the read model of `follower` without querying a server."""
 
     def __init__(self, follower: Follower, plans: Plans, programs: Iterable[str]) -> None:
-        """`programs` are the configured ones; others are known once they have asked for rooms."""
-        self._past, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
+        """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
+        self._history, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
         self._meetings: Mapping[str, Sequence[Meeting]] = {}
         self._read_seq = -1
         self._read_again_s = 0.0
         self._now = date.min, 0
-        self._shown: dict[tuple[str, str], Shown | None] = {}
+        self._cache: dict[tuple[str, str], Shown | None] = {}
 
     def of(self, group: str, say: Texts) -> Shown | None:
-        """The rooms of the program that a group is named after, in the reader's language; None for any other group. It
-        is the same object until something may have changed."""
-        self._read()
+        """Return the localized schedule of the program that `group` is named after, or None if it is not a program.
+
+        The same object is returned until the schedule may have changed.
+        """
+        self._refresh()
         key = group, say.language
-        if key not in self._shown:
-            self._shown[key] = self._of(group, say)
-        return self._shown[key]
+        if key not in self._cache:
+            self._cache[key] = self._build(group, say)
+        return self._cache[key]
 
     def is_program(self, group: str) -> bool:
-        """Whether a group is named after a program."""
-        return group in self._configured or group in self._past.programs.values()
+        """Return whether a group is named after a program."""
+        return group in self._configured or group in self._history.programs.values()
 
-    def _of(self, group: str, say: Texts) -> Shown | None:
+    def _build(self, group: str, say: Texts) -> Shown | None:
         if not self.is_program(group):
             return None
-        return Shown(self._plans.usual, *_parted(_from_now(self._meetings.get(group, ()), *self._now, say)))
+        return Shown(self._plans.usual, *_split_days(_from_now(self._meetings.get(group, ()), *self._now, say)))
 
-    def _read(self) -> None:
+    def _refresh(self) -> None:
         moment = local(time.time_ns() // 1_000)
         minute = 60 * moment.hour + moment.minute
-        now = moment.date(), minute - minute % SLOT_MINUTES  # no class begins or ends in between
+        now = moment.date(), minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
         if now != self._now:
             self._now = now
-            self._shown.clear()
+            self._cache.clear()
         now_s = time.monotonic()
-        if self._read_seq == self._past.seq or now_s < self._read_again_s:
+        if self._read_seq == self._history.seq or now_s < self._read_again_s:
             return
-        self._read_seq = self._past.seq
+        self._read_seq = self._history.seq
         term, found = self._plans.usual, defaultdict(list)
-        if term in self._past.terms and self._past.terms[term].closed_seq is None:
-            for meeting in week_of(self._past, term):
+        if term in self._history.terms and self._history.terms[term].closed_seq is None:
+            for meeting in week_of(self._history, term):
                 if not meeting.waits:
                     found[meeting.program].append(meeting)
         self._meetings = found
-        self._shown.clear()
+        self._cache.clear()
         self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
 
 
 def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Texts) -> Iterator[Day]:
-    """A week from this minute on, with the rooms that the program has all week after the rest of today. What is over
-    today comes last: it is next week's."""
+    """Yield the days of the week that starts at `minute` today.
+
+    Rooms held all week follow the rest of today. Classes that have already ended today come last, as next week's.
+    """
     by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
-    for one in meetings:
-        ahead = None if one.day is None else (one.day - today.weekday()) % len(DAYS)
-        by_day[len(DAYS) if ahead == 0 and one.end <= minute else ahead].append(one)
+    for meeting in meetings:
+        ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
+        by_day[len(DAYS) if ahead == 0 and meeting.end <= minute else ahead].append(meeting)
     for ahead in (0, None, *range(1, len(DAYS) + 1)):
         if ahead in by_day:
             yield Day(_heading(today, ahead, say), _lines(by_day[ahead], say))
 
 
 def _heading(today: date, ahead: int | None, say: Texts) -> str:
-    """`Today, Monday 4`, or `Monday 11`."""
+    """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if ahead is None:
         return say("chat.rooms.all_week")
     then = today + timedelta(ahead)
@@ -123,8 +127,8 @@ def _heading(today: date, ahead: int | None, say: Texts) -> str:
     return day.capitalize() if ahead else say("chat.rooms.today", day=day)
 
 
-def _parted(days: Iterable[Day]) -> tuple[Sequence[Day], Sequence[Day]]:
-    """The first AT_ONCE lines, and the others."""
+def _split_days(days: Iterable[Day]) -> tuple[Sequence[Day], Sequence[Day]]:
+    """Split the days into the first AT_ONCE lines and the rest."""
     first, others, left = [], [], AT_ONCE
     for name, lines in days:
         count = max(0, left - 1)
@@ -137,28 +141,28 @@ def _parted(days: Iterable[Day]) -> tuple[Sequence[Day], Sequence[Day]]:
 
 
 def _lines(meetings: Iterable[Meeting], say: Texts) -> Sequence[Line]:
-    """One for each time and group of students, with all rooms that it has then."""
+    """Return one line per meeting time and section, listing all its rooms."""
 
-    def when(one: Meeting) -> tuple[int, int, str, int]:
-        return one.start, one.end, one.group, one.weeks
+    def when(meeting: Meeting) -> tuple[int, int, str, int]:
+        return meeting.start, meeting.end, meeting.group, meeting.weeks
 
     lines = []
     for (start, end, group, weeks), together in groupby(sorted(meetings, key=when), when):
-        those = list(together)
-        times = "" if those[0].day is None else times_in_words(start, end)
+        members = list(together)
+        times = "" if members[0].day is None else times_in_words(start, end)
         if weeks:
             times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
-        rooms = rooms_named([one.room for one in those])
+        rooms = rooms_named([meeting.room for meeting in members])
         lines.append(Line(times, rooms, group and say("chat.rooms.group", group=group)))
     return lines
 
 
 def rooms_named(rooms: Sequence[Room]) -> str:
-    """Their ids, with the building where it is not a part of them: `B01-C01–B01-C03`, or `203 (Ciencias)`."""
+    """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
     named = []
     in_buildings = sorted(rooms, key=lambda room: (in_order(room.building), in_order(room.id)))
-    for building, those in groupby(in_buildings, lambda room: room.building):
-        ids = [room.id for room in those]
-        told = shortened(ids, TO) or ""
-        named.append(told if all(building in one for one in ids) else f"{told} ({building})")
+    for building, members in groupby(in_buildings, lambda room: room.building):
+        ids = [room.id for room in members]
+        text = shortened(ids, TO) or ""
+        named.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
     return ", ".join(named)

@@ -1,7 +1,7 @@
-"""What became of each message that a page has sent, so that a page can send the same message again.
+"""Deduplicate the messages sent by chat pages, so that a page can retry safely.
 
-A page names each message. If it sends the same name again, no second message is sent: the page hears what became of the
-first attempt, or the first attempt is repeated.
+A page gives each message an id. If the same id is sent again, the page gets the result of the first attempt, or the
+original message is retried if that attempt failed.
 """
 
 from __future__ import annotations
@@ -15,17 +15,18 @@ from nodes.chat.person import Advertiser, NotKnown, User
 REMEMBERED_MAX: Final = 10_000
 
 Name: TypeAlias = tuple[str, str]
-"""The person who sends a message, and the page's own name for it."""
+"""Idempotency key: the sender's principal and the page's id for the message."""
 
 
 class Sendings:
-    """The messages of all pages."""
+    """Remember the recent send attempts of all pages."""
 
     def __init__(self) -> None:
         self._attempts: OrderedDict[Name, asyncio.Task[int]] = OrderedDict()
 
     async def send(self, writer: User | Advertiser, name: Name, group: str, text: str) -> int:
-        """On how many screens the message is. Raises NotKnown, Failed."""
+        """Send a message at most once per `name`, and return how many screens received it. Raises NotKnown or Failed.
+        """
         attempt = self._attempts.get(name)
         if attempt is None or (attempt.done() and attempt.exception() is not None):
             failed = attempt and attempt.exception()

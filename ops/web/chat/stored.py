@@ -1,4 +1,4 @@
-"""Reads from the storage what was said before a page could show it."""
+"""Read message history from the stores for chat pages."""
 
 from __future__ import annotations
 
@@ -14,24 +14,25 @@ from nodes.keys.public_keys import KeysError
 from ops.chat.founding import OPERATOR
 
 LATEST_MAX: Final = 200
-"""A page shows so many earlier messages of a group."""
+"""Maximum number of past messages shown per group."""
 
 ATTEMPTS: Final = 3
 AGAIN_S: Final = 0.3
-"""Two stores may not have yet what two others have just taken."""
+"""Delay between read attempts. The two stores that answer may not yet have a message that two others accepted."""
 
 
 class StoredMessages:
-    """One for all pages."""
+    """Reader of stored messages, shared by all pages."""
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:
         self._config, self._sockets = config, sockets
         self._caller: Caller | None = None
         self._starts: dict[str, int] = {}
-        """By group, the number after which its latest messages began: stores are read forwards."""
+        """Message number from which to read each group's history. It is cached because stores can only be read forward.
+        """
 
     async def latest(self, group: str) -> Sequence[Record]:
-        """A group's last messages. Raises Failed, KeysError."""
+        """Return a group's last LATEST_MAX messages. Raises Failed or KeysError."""
         found: list[Record] = []
         after: int | None = self._starts.get(group, 0)
         while after is not None:
@@ -42,7 +43,7 @@ class StoredMessages:
         return found
 
     async def read(self, group: str, numbers: Collection[int]) -> Sequence[Record]:
-        """A group's messages with these numbers, as far as the storage gives them."""
+        """Return a group's messages with the given numbers, omitting any that cannot be read after a few attempts."""
         found: list[Record] = []
         for _ in range(ATTEMPTS):
             try:
@@ -55,22 +56,22 @@ class StoredMessages:
         return found
 
     async def _read(self, group: str, numbers: Collection[int]) -> list[Record]:
-        """Raises Failed, KeysError."""
+        """Make one attempt to read the messages. Raises Failed or KeysError."""
         storage, last = self._storage(), max(numbers)
         found: list[Record] = []
         after: int | None = min(numbers) - 1
         while after is not None and after < last:
             records, after = await storage.read(group, after)
-            found += [one for one in records if one.number in numbers]
+            found += [record for record in records if record.number in numbers]
         return found
 
     def _storage(self) -> Storage:
-        """Raises KeysError."""
-        if self._caller is None:  # a messenger that is being founded has no keys yet
+        """Return a storage client, connecting on first use. Raises KeysError."""
+        if self._caller is None:  # created lazily: a chat that is still being set up has no keys
             self._caller = Caller(self._config, OPERATOR, self._sockets)
         return Storage(self._caller)
 
     async def close(self) -> None:
-        """End the connections."""
+        """Close the connections."""
         if self._caller is not None:
             await self._caller.close()

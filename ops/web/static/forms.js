@@ -1,10 +1,10 @@
-// What somebody has written outlives his session: a form is only sent while he is signed in. Otherwise the page stays as
-// it is, with a sentence that says so. Who then signs in with this very window finds the form filled in again, but for
-// files. The copy for that is in this window alone.
+// Preserves form input when the session expires. A form is submitted only if the user is still signed in; otherwise the
+// page stays open and shows a notice. If the user then signs in from the same window, the form is filled in again
+// (except for files) from a copy in sessionStorage.
 
 import { leadsAway } from "/static/session.js";
 
-const STORE = "form"; // as sign_in.js has it
+const STORE = "form"; // must match sign_in.js
 const page = location.pathname + location.search;
 const content = document.getElementById("content");
 const words = JSON.parse(document.body.dataset.words);
@@ -12,14 +12,14 @@ let isTyped = false;
 let isAsking = false;
 let isSending = false;
 
-/** Whether something would be lost if the page were left. */
+/** Return whether the page has unsubmitted input. */
 export const hasText = () => isTyped;
 
 async function isSignedOut() {
   try {
     return leadsAway(await fetch("/sesion", { redirect: "manual" }));
   } catch {
-    return false; // nobody answers: the browser says so
+    return false; // server unreachable: submit anyway, and let the browser report the error
   }
 }
 

@@ -1,15 +1,15 @@
-// Keeps an open page up to date, and says in its top line how fresh it is.
+// Keeps an open page up to date, and shows in the header how current it is.
 //
-// An element with an id and data-live="KIND/" or "KIND/NAME" is fetched anew when something of that name changes.
-// What no news tell of is fetched again and again while somebody looks: data-each-second.
-// A page's script that shows changes itself does so with on("KIND", change => …): `change` says how things are now.
+// An element with an id and data-live="KIND/" or "KIND/NAME" is refetched when a matching change arrives.
+// A page with data-each-second is polled while it is visible, for data that has no live updates.
+// A page script can apply changes itself with on("KIND", change => …); `change` holds the new state.
 
 import { hasText } from "/static/forms.js";
 import { leadsAway } from "/static/session.js";
 
 const SILENT_MS = 2500;
 const RECONNECT_MS = { least: 250, most: 2000 };
-const LOAD_ANEW = 4000; // as ops/web/sessions.py has it
+const LOAD_ANEW = 4000; // must match ops/web/sessions.py
 const REST_MS = 1000;
 
 const words = JSON.parse(document.body.dataset.words);
@@ -22,9 +22,9 @@ let heardMs = 0;
 let pauseMs = RECONNECT_MS.least;
 let isFetching = false;
 let isWanted = false;
-let isOver = false; // the session
+let isOver = false; // whether the session has ended
 
-/** Call `handler` with every change of that kind. If it returns false, what shows the change is fetched. */
+/** Call `handler` for every change of that kind. If it returns false, the affected elements are refetched. */
 export function on(kind, handler) {
   handlers.set(kind, handler);
 }
@@ -37,8 +37,8 @@ function connect() {
   };
   socket.onmessage = ({ data }) => hear(JSON.parse(data));
   socket.onclose = ({ code }) => {
-    if (code === LOAD_ANEW && !isOver) pauseMs = RECONNECT_MS.least; // somebody answered
-    if (code === LOAD_ANEW || !wasOpen) fetchAnew(); // a proxy opens none for who is not signed in
+    if (code === LOAD_ANEW && !isOver) pauseMs = RECONNECT_MS.least; // the server is reachable
+    if (code === LOAD_ANEW || !wasOpen) fetchAnew(); // a proxy refuses WebSockets after sign-out
     setTimeout(connect, pauseMs);
     pauseMs = Math.min(2 * pauseMs, RECONNECT_MS.most);
   };
@@ -69,8 +69,8 @@ const regions = () => [...document.querySelectorAll("[data-live][id]")];
 const concerns = (wanted, about) => wanted.startsWith(about) || about.startsWith(wanted);
 const rest = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** What the server has at an address. If that leads elsewhere, such as to signing in, so does the page, unless somebody
- * has written something in it; then there is nothing. */
+/** Fetch an address and return the response. If it redirects, for example to the sign-in page, return null and navigate
+ * there, unless the page has unsubmitted input. */
 export async function fetched(address) {
   const answer = await fetch(address, { redirect: "manual" });
   if (!leadsAway(answer)) return answer;
@@ -80,7 +80,7 @@ export async function fetched(address) {
   return null;
 }
 
-/** Put what the server shows now into every live element. Focus and what was typed elsewhere stay. */
+/** Refetch the page and replace every live element, preserving the focus and any input outside those elements. */
 async function fetchAnew() {
   isWanted = true;
   if (isFetching) return;
@@ -91,10 +91,10 @@ async function fetchAnew() {
       const address = location.href;
       const answer = await fetched(address);
       const page = answer?.ok && new DOMParser().parseFromString(await answer.text(), "text/html");
-      if (location.href !== address) isWanted = true; // the page shows another event meanwhile
+      if (location.href !== address) isWanted = true; // the address changed during the fetch
       else if (page) replace(page);
     } catch {
-      isWanted = true; // nobody answers: again after the rest
+      isWanted = true; // server unreachable: retry after the pause
     }
     await rest(REST_MS);
   }

@@ -1,4 +1,4 @@
-// Who is no longer signed in is led to where he can do so: by these pages, or by the university's proxy.
+// Detects an expired session. This server or the university's proxy then sends the user to a sign-in page.
 
-/** Whether an answer to a request with `redirect: "manual"` only leads there. */
+/** Return whether the response to a fetch with `redirect: "manual"` asks the user to sign in. */
 export const leadsAway = (answer) => answer.type === "opaqueredirect" || answer.status === 401;

@@ -1,4 +1,4 @@
-// The code of a link stands behind #, which no server and no log sees. It is taken out of the address bar and sent.
+// Submits the sign-in code from the URL fragment, which never reaches servers or logs, and clears the address bar.
 
 function enter() {
   const code = decodeURIComponent(location.hash.slice(1));
@@ -9,7 +9,7 @@ function enter() {
   form.requestSubmit();
 }
 
-const kept = JSON.parse(sessionStorage.getItem("form")); // as forms.js has it
+const kept = JSON.parse(sessionStorage.getItem("form")); // must match forms.js
 if (kept) document.getElementById("sign-in").elements.to.value = kept.page;
 addEventListener("hashchange", enter);
 enter();

@@ -135,7 +135,7 @@ def test_a_group_reads_of_each_change_in_the_readers_language(
     driver.do(CloseTerm("2026-1", ANA))
     assert told() == {"Avisos": "Term 2026-1 is over."}
 
-    asyncio.run(announcer._learn())  # as after a start
+    asyncio.run(announcer._warm_translations())  # as after a start
     for earlier, in_english in (
         ("Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",
          "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood"),

@@ -1,4 +1,4 @@
-// One person's page of the messenger: its groups, and who is there.
+// Main script of a chat page: the group list, unread counts, presence and the message form.
 
 import { element, say } from "./elements.js";
 import { forgetTexts, keep, kept } from "./kept.js";
@@ -9,7 +9,7 @@ import { add, lastNumber, send, sending, showTalk, toEnd } from "./talk.js";
 
 const NOTICE_MS = 5000;
 const NAMED_MAX = 3;
-const LENGTH_MAX = 2000; // as nodes/chat/wire.py has it
+const LENGTH_MAX = 2000; // must match nodes/chat/wire.py
 
 const page = document.getElementById("chat");
 const { role, name } = page.dataset;
@@ -18,31 +18,31 @@ const [filter, list, others, title, here, messages, write, text, problem, notice
 ].map((id) => document.getElementById(id));
 const pageTitle = document.title;
 
-let open = null; // the group that is on the page
-let isLoaded = false; // whether its earlier messages are here
+let open = null; // the displayed group
+let isLoaded = false; // whether its history has been loaded
 let own = [];
 let every = [];
-let present = { members: [], here: [], count: 0 }; // in the chosen group
-let counts = {}; // by large group, how many users are here
-let silentSince = ""; // while there is no connection
+let present = { members: [], here: [], count: 0 }; // members of the displayed group
+let counts = {}; // number of online users in each large group
+let silentSince = ""; // time of the last contact, while disconnected
 const unread = new Map();
 
 const plain = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
 
-// --- news
+// --- incoming events
 
 const changed = (numbers, change) =>
   Object.fromEntries(Object.entries(numbers).map(([group, number]) => [group, change(group, number)]));
 
-/** By own group, the number of the last message that its reader saw. */
+/** Return the number of the last message that the user has read in each of their groups. */
 const read = () => kept("read") ?? {};
 
-/** The same, but of the last message that is here. */
+/** Return the number of the last message that this page has received in each of the user's groups. */
 const received = () => changed(read(), (group, number) => lastNumber(group) ?? number);
 
 async function enter() {
   const answer = await ask({ do: "enter", shown: received() });
-  if (answer.tipo === "NOT_KNOWN") return; // the connection has ended, and there will be another one
+  if (answer.tipo === "NOT_KNOWN") return; // disconnected; enter() runs again on reconnect
   if (answer.tipo !== "DONE") return tell("silent", answer.why);
   ({ every } = answer);
   own = answer.own;
@@ -88,7 +88,7 @@ function hear(frame) {
   }
 }
 
-/** Messages that came while this page was closed or without a connection: `count` by others, as far as known. */
+/** Add messages sent while this page was closed or offline. `count` is how many of them others wrote, if known. */
 function hearMissed({ group, count: all, messages: found }) {
   const lost = all - found.filter(({ author }) => author !== name).length;
   const news = add(...found);
@@ -96,7 +96,7 @@ function hearMissed({ group, count: all, messages: found }) {
   count(group, news + lost);
 }
 
-/** So many messages of others are new in a group. */
+/** Add `news` messages from other people to a group's unread count, unless the group is in view. */
 function count(group, news) {
   markMembers();
   if (group === open && !document.hidden) return markRead();
@@ -105,7 +105,7 @@ function count(group, news) {
   showGroups();
 }
 
-/** The reader sees the last messages of the open group. */
+/** Mark the displayed group as read. */
 function markRead() {
   if (open in read()) keep("read", { ...read(), [open]: received()[open] });
   if (unread.delete(open)) showGroups();
@@ -161,7 +161,7 @@ function showGroups() {
   others.querySelector(".unread").textContent = news || "";
 }
 
-/** The user was put into a group, or taken out of one. */
+/** Update the page after the user was added to or removed from a group. */
 function changeGroups(groups) {
   const joined = groups.filter((group) => !own.includes(group));
   const left = own.filter((group) => !groups.includes(group));
@@ -180,9 +180,9 @@ function showChosen() {
   list.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
 }
 
-/** Show a group, also again after the connection was lost. */
+/** Display a group, or refresh it after a reconnect. */
 async function show(group) {
-  let notes = []; // the censor's own, each with its message
+  let notes = []; // the censor's notes, each with its message
   if (role === "censor") {
     if (open && open !== group) await ask({ do: "leave" });
     const shown = group in read() ? { [group]: received()[group] } : {};
@@ -218,7 +218,7 @@ async function show(group) {
   count(group, 0);
 }
 
-// --- who is here
+// --- presence
 
 async function showMembers() {
   present = { members: [], here: [], count: 0 };
@@ -232,7 +232,7 @@ async function showMembers() {
   showPresent();
 }
 
-/** Unless the group is so large that not all of its members are known. */
+/** Mark messages from non-members, unless the group is too large for its member list to be complete. */
 function markMembers() {
   if (present.count && present.members.length === present.count) markOutsiders(messages, present.members);
 }
@@ -248,11 +248,11 @@ function showPresent() {
 
 const came = new Set();
 const went = new Set();
-let crowd = 0; // how many more users are here in a large group, where nobody is named
-let noticed; // the timer that ends the notice
+let crowd = 0; // change in the online count of a large group, whose users are not announced by name
+let noticed; // timer that clears the notice
 
 function comeOrGo(user, isHere) {
-  if (!present.members.includes(user)) return; // it is about another group
+  if (!present.members.includes(user)) return; // the event concerns another group
   present.here = present.here.filter((one) => one !== user).concat(isHere ? [user] : []);
   showPresent();
   if (user === name) return;
@@ -269,7 +269,7 @@ function countPeople(now) {
   if (more) informOfPeople();
 }
 
-/** One line for all who came or went while it stands. */
+/** Show one notice for everyone who has arrived or left since the notice appeared. */
 function informOfPeople() {
   const parts = [[came, "arrived", "many_arrived"], [went, "left", "many_left"]].flatMap(([users, one, many]) =>
     users.size > NAMED_MAX ? say(many, { count: users.size }) : [...users].map((user) => say(one, { user })),
@@ -301,7 +301,7 @@ if (write) {
     problem.textContent = length > LENGTH_MAX ? say("too_long", { length, most: LENGTH_MAX }) : "";
     text.focus();
     if (!length || length > LENGTH_MAX) return;
-    text.value = ""; // at once: what is typed from now on is the next message
+    text.value = ""; // clear now: further typing belongs to the next message
     keep(`draft:${open}`);
     send(open, typed);
   };
@@ -313,7 +313,7 @@ if (write) {
   };
 }
 
-// --- the page
+// --- page controls
 
 filter.oninput = showGroups;
 filter.onkeydown = ({ key }) => {

@@ -1,10 +1,10 @@
-// What outlives the page, in the browser. Each thing has a key of its own, for several windows may be open.
+// Chat state saved in localStorage. Each item has its own key, so that open windows do not overwrite each other.
 
 const place = `chat:${document.getElementById("chat").dataset.name}:`;
 
 export const kept = (what) => JSON.parse(localStorage.getItem(place + what));
 
-/** Keep something, or forget it if it is empty. */
+/** Save a value, or remove the item if the value is empty. */
 export function keep(what, value) {
   if (value) localStorage.setItem(place + what, JSON.stringify(value));
   else localStorage.removeItem(place + what);
@@ -12,10 +12,10 @@ export function keep(what, value) {
 
 const keysOf = (kind) => Object.keys(localStorage).filter((key) => key.startsWith(`${place}${kind}:`));
 
-/** All of a kind, in the order of their keys. */
+/** Return all saved values of a kind, sorted by key. */
 export const keptOf = (kind) => keysOf(kind).sort().map((key) => JSON.parse(localStorage.getItem(key)));
 
-/** What a person wrote is nothing for the next one at this machine. */
+/** Delete drafts and unsent messages, so that the next person at this computer cannot read them. */
 export function forgetTexts() {
   for (const key of [...keysOf("draft"), ...keysOf("sending")]) localStorage.removeItem(key);
 }

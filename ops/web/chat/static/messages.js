@@ -1,11 +1,11 @@
-// How a message looks. Text never becomes HTML: a link is an element that the script makes.
+// Renders messages. Message text is never parsed as HTML; links are built as DOM elements.
 
 import { element, say } from "./elements.js";
 
-export const ANNOUNCER = "aulario"; // as ops/chat/founding.py has it: no person, it speaks to every group
+export const ANNOUNCER = "aulario"; // the bot that posts to every group; must match ops/chat/founding.py
 const LINK = /https?:\/\/[^\s<>"]+[^\s<>".,;:!?)\]}'»”]/gu;
 
-/** The element of a message. `name` is the reader's own; `parts` come below the text. */
+/** Return a message's element. `name` is the current user's name; `parts` are appended below the text. */
 export function drawn(message, name, ...parts) {
   const isNotice = message.author === ANNOUNCER;
   const kind = isNotice ? "announced" : message.tipo === "ADVERT" ? "advert" : message.author === name ? "own" : "";
@@ -36,7 +36,7 @@ function textOf(text) {
   return said;
 }
 
-/** Mark the messages of authors who are not members of the group that is shown. */
+/** Mark messages whose authors are not members of the displayed group. */
 export function markOutsiders(messages, members) {
   for (const item of messages.querySelectorAll("[data-author]:not(.advert)")) {
     const isOutside = ![ANNOUNCER, ...members].includes(item.dataset.author);
@@ -46,7 +46,7 @@ export function markOutsiders(messages, members) {
   }
 }
 
-/** A censor's button that becomes a field for a note. `keep(note)` gives what came of it, as a sentence. */
+/** Return a button that opens a censor's note form. `keep(note)` saves the note and resolves to a status text. */
 export function noteButton(keep) {
   const button = element("button", "link", say("note"));
   button.onclick = () => {

@@ -1,4 +1,4 @@
-// The rooms that a group's program has now, above its messages: the present classes first.
+// The panel above the messages that shows the room schedule of the group's program, ongoing classes first.
 
 import { element, say } from "./elements.js";
 
@@ -7,7 +7,7 @@ const [title, days] = panel.querySelectorAll("h2, div");
 const small = matchMedia("(max-height: 540px)"); // such as a phone whose keyboard is open
 let term = "";
 
-/** Show them, as ops/web/chat/program_rooms.py gives them; without an argument, show none. */
+/** Show a schedule built by ops/web/chat/program_rooms.py, or hide the panel if there is none. */
 export function showRooms(rooms) {
   panel.hidden = !rooms;
   if (!rooms) return days.replaceChildren();
@@ -24,12 +24,12 @@ export function showRooms(rooms) {
   }
 }
 
-/** Nothing is known of the rooms since then. */
+/** Mark the schedule as stale, last updated at `clock`. */
 export function ageRooms(clock) {
   title.textContent = say("rooms_then", { clock, term });
 }
 
-/** On a small page only the title stays, for the messages need the space. */
+/** Collapse the panel in a short window, to leave space for the messages. */
 function fit() {
   panel.open = !small.matches;
 }

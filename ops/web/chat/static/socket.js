@@ -1,24 +1,24 @@
-// The page's connection to the server: questions with their answers, and news.
+// The chat page's WebSocket: requests with their replies, and pushed events.
 
 import { leadsAway } from "/static/session.js";
 import { say } from "./elements.js";
 
-const OVER = 4001; // as ops/web/chat/conversation.py has it
-const LOAD_ANEW = 4000; // as ops/web/sessions.py has it
-const TRY_LATER = 1013; // as ops/web/chat/part.py has it
+const OVER = 4001; // must match ops/web/chat/conversation.py
+const LOAD_ANEW = 4000; // must match ops/web/sessions.py
+const TRY_LATER = 1013; // must match ops/web/chat/part.py
 const LOST = 1006;
 const AGAIN_MS = 1000;
 const LOOK_MS = 1500;
-const SILENT_LOOKS = 3; // looks are counted rather than time: a hidden page looks less often
+const SILENT_LOOKS = 3; // counts checks, not time, because browsers throttle timers in hidden pages
 
 const waiting = new Map();
 let socket;
 let asked = 0;
-let silent = 0; // looks since the server said something
+let silent = 0; // liveness checks since the last frame from the server
 
-export let heardAt = ""; // the server's time, as it said last
+export let heardAt = ""; // the latest server time received
 
-/** Ask the server for something. Gives what came of it; its `tipo` is DONE, FAILED or NOT_KNOWN. */
+/** Send a request. Resolves to the reply, whose `tipo` is DONE, FAILED or NOT_KNOWN. */
 export function ask(what) {
   const id = (asked += 1);
   return new Promise((resolve) => {
@@ -28,10 +28,10 @@ export function ask(what) {
   });
 }
 
-/** Connect, again and again. `onOpen` is called each time, `hear` with all news, `onClose` with why there are none:
- * "away", "full", or "over" if the session has ended. */
+/** Connect, and reconnect automatically. Calls `onOpen` on each connect, `hear` with each event, and `onClose` with
+ * the reason for a disconnect: "away", "full", or "over" if the session has ended. */
 export function connect(onOpen, hear, onClose) {
-  let pause = 0; // the timer that ends it
+  let pause = 0; // timer for the next reconnect
 
   function open() {
     clearTimeout(pause);
@@ -61,7 +61,7 @@ export function connect(onOpen, hear, onClose) {
     };
   }
 
-  /** A browser tells only after a minute or more that a connection is dead. */
+  /** Treat the connection as lost. Browsers take a minute or more to notice a dead connection. */
   const giveUp = () => socket.onclose?.({ code: LOST });
 
   function look() {
@@ -77,7 +77,7 @@ export function connect(onOpen, hear, onClose) {
   for (const event of ["online", "visibilitychange"]) addEventListener(event, () => pause && open());
 }
 
-/** Whether that is why a proxy opens no WebSocket. */
+/** Return whether the user must sign in, which is one reason for a proxy to refuse the WebSocket. */
 async function mustSignIn() {
   try {
     return leadsAway(await fetch(location.pathname, { redirect: "manual" }));

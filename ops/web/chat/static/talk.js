@@ -1,4 +1,4 @@
-// What is said in the group that is shown, and below it what its reader is sending.
+// The displayed group's messages, followed by the user's pending outgoing messages.
 
 import { element, say } from "./elements.js";
 import { keep, kept, keptOf } from "./kept.js";
@@ -10,16 +10,16 @@ const AT_END_PX = 60;
 const { role, name } = document.getElementById("chat").dataset;
 const [view, messages, newer] = ["view", "messages", "newer"].map((id) => document.getElementById(id));
 const items = new WeakMap(); // the element of each message
-const said = []; // in all groups, each group's messages in the order of their numbers
-let shown = null; // the group whose messages are on the page
+const said = []; // messages of all groups, sorted by number within each group
+let shown = null; // the displayed group
 
-export let sending = keptOf("sending"); // what is not known to be sent
-for (const one of sending) one.why ??= say("not_known"); // the page was closed meanwhile
+export let sending = keptOf("sending"); // outgoing messages that have not been confirmed
+for (const one of sending) one.why ??= say("not_known"); // the page was closed before the reply arrived
 
 const isShown = ({ group }) => group === shown;
 const isOwn = ({ author }) => author === name;
 
-/** Show the messages of a group, the newest in view. */
+/** Show a group's messages, scrolled to the newest. */
 export function showTalk(group) {
   shown = group;
   messages.replaceChildren(...said.filter(isShown).map(itemOf));
@@ -27,7 +27,7 @@ export function showTalk(group) {
   toEnd();
 }
 
-/** Put messages where they belong. Gives how many new ones others wrote. */
+/** Insert messages in order, skipping duplicates. Return the number of new messages from other people. */
 export function add(...found) {
   const added = found.filter(place);
   const wasAtEnd = isAtEnd();
@@ -42,10 +42,10 @@ export function add(...found) {
   return added.filter((one) => !isOwn(one)).length;
 }
 
-/** The number of the last message that is here of a group. */
+/** Return the number of the last message received in a group. */
 export const lastNumber = (group) => said.findLast((one) => one.group === group && one.number)?.number;
 
-/** False: the message is here already. */
+/** Insert a message into the list. Return false if it is already there. */
 function place(message) {
   if (message.number && (isKnown(message) || (isOwn(message) && hasPlace(message)))) return false;
   const next = said.findIndex((one) => one.group === message.group && one.number > message.number);
@@ -56,7 +56,8 @@ function place(message) {
 const isKnown = ({ group, number, author }) =>
   said.some((one) => one.number === number && one.group === group && one.author === author);
 
-/** An own message comes back from its group: whether it stands there already. It is no longer being sent. */
+/** Match the echo of the user's own message to its local copy. Return true if that copy is already in the list;
+ * otherwise remove it from the pending messages. */
 function hasPlace(message) {
   const isIt = ({ group, text, after }) => group === message.group && text === message.text && message.number > after;
   const underWay = sending.find((one) => isIt(one) && !one.why);
@@ -69,12 +70,12 @@ function hasPlace(message) {
   return false;
 }
 
-// --- what is being sent
+// --- outgoing messages
 
-/** Send a message. It stands below the others until it is sent, or dismissed by its writer. */
+/** Send a message. It is shown as pending below the others until it is sent or the user dismisses it. */
 export function send(group, text) {
   const id = [Date.now(), ...crypto.getRandomValues(new Uint32Array(3))].join("-");
-  const one = { id, group, text, after: lastNumber(group) ?? 0 }; // its own number will be higher
+  const one = { id, group, text, after: lastNumber(group) ?? 0 }; // its number will be higher
   sending = [...sending, one];
   attempt(one);
   toEnd();
@@ -85,7 +86,7 @@ async function attempt(one) {
   showSending();
   const { id, group, text, after } = one;
   const { tipo, why, clock, screens } = await ask({ do: "send", group, text, name: id });
-  if (!sending.includes(one)) return; // it has come back from its group
+  if (!sending.includes(one)) return; // its echo has already arrived
   if (tipo === "DONE") {
     drop(one);
     const comesBack = group in (kept("read") ?? {});
@@ -128,7 +129,7 @@ function dismiss(one) {
   return button;
 }
 
-// --- the elements of messages
+// --- message elements
 
 function itemOf(message) {
   const isLost = message.tipo === "MISSED";
@@ -150,9 +151,9 @@ function partsOf(message) {
   return "screens" in message ? [element("p", "told", say("screens", message))] : [];
 }
 
-// --- what is in view
+// --- scrolling
 
-const isAtEnd = () => view.scrollTop > -AT_END_PX; // it counts from the end
+const isAtEnd = () => view.scrollTop > -AT_END_PX; // scrollTop is 0 at the bottom (column-reverse)
 
 export function toEnd() {
   view.scrollTop = 0;
