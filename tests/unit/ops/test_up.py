@@ -131,7 +131,7 @@ def test_a_port_that_the_pages_cannot_have_stops_no_cluster(tmp_path: Path) -> N
     with socket.create_server(("127.0.0.1", base + 198)), up(tmp_path, *options, pages=True) as (process, ready):
         assert "web" not in ready
         assert process.stderr is not None
-        why = f"web: the pages cannot listen on 127.0.0.1:{base + 198}: Address already in use"
+        why = f"web: the web server cannot listen on 127.0.0.1:{base + 198}: Address already in use"
         assert lines_up_to(process.stderr, "`") == [f"{why}; to start it again run `aulario web --dir {tmp_path}`"]
         assert unreadiness(status(tmp_path)) is None
 
