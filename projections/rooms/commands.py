@@ -5,7 +5,8 @@ Room ids in answers are strings, so that an answer can be encoded without any st
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple, TypeAlias
 
 from projections.rooms.catalog_rows import Room
 from projections.rooms.fit import Fit
@@ -37,6 +38,33 @@ BUSY: Final = "BUSY"
 
 LIMIT_REACHED: Final = "LIMIT_REACHED"
 """A bound is reached until a registrar or an operator acts. Asking again does not help."""
+
+# Codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM; docs/clients.md lists their values.
+NO_OTHER_ROOM: Final = "NO_OTHER_ROOM"
+ROOM_TAKEN: Final = "ROOM_TAKEN"
+ROOM_MUST_STAY: Final = "ROOM_MUST_STAY"
+UNKNOWN_LABEL: Final = "UNKNOWN_LABEL"
+TOO_FEW_SEATS: Final = "TOO_FEW_SEATS"
+
+ReasonValues: TypeAlias = Mapping[str, str | int | Sequence[str]]
+
+
+class DetailedReason(str):
+    """The English reason for a refusal, with a code and values from which a client can build its own message.
+
+    It subclasses `str` so that it fits the `reason` field of existing result tuples, whose length is public. It
+    compares as its text, and any string operation on it returns a plain `str` without the details.
+    """
+
+    code: str
+    values: ReasonValues
+
+    @classmethod
+    def of(cls, text: str, code: str, values: ReasonValues) -> DetailedReason:
+        """Attach a code and values to `text`."""
+        reason = cls(text)
+        reason.code, reason.values = code, values
+        return reason
 
 
 class Reserve(NamedTuple):

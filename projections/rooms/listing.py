@@ -13,7 +13,7 @@ from es.names import is_name
 from projections.rooms import commands, events
 from projections.rooms.capacity import Lack, lack_for_list
 from projections.rooms.catalog import Catalog, CatalogInvalid
-from projections.rooms.commands import Done, OpenTerm, Result
+from projections.rooms.commands import DetailedReason, Done, OpenTerm, Result
 from projections.rooms.decide import Settings, adopting, bad_name_result, invalid, opening
 from projections.rooms.events import event_of
 from projections.rooms.fields import cut, term_reason
@@ -94,13 +94,14 @@ def _changed(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[S
 
 def _must_stay(
     state: Inventory, term: Term, listed: Catalog, names: Mapping[str, str], allocation: Standing, position: int
-) -> str:
+) -> DetailedReason:
     """The sentence about a taken room that the list lacks. It asks about another name that the room may have there."""
     room = term.catalog.ids[position]
     now = perhaps_renamed(term.catalog, listed, names, [room]).get(room)
     question = "" if now is None else f". Is {now} the room {room}?"
-    holder = f"{allocation.verb} {_program(state, allocation)}"
-    return cut(f"room {room} must stay as it is in the list: {holder}{question}")
+    program = _program(state, allocation)
+    text = cut(f"room {room} must stay as it is in the list: {allocation.verb} {program}{question}")
+    return DetailedReason.of(text, commands.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
 def _obstacle(

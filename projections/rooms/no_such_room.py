@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from itertools import accumulate
 
 from projections.rooms.best_fit import index_of, suited
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, positions_in
+from projections.rooms.commands import TOO_FEW_SEATS, UNKNOWN_LABEL, DetailedReason, ReasonValues
 from projections.rooms.fields import cut, term_reason
 from projections.rooms.fit import Fit
+from projections.rooms.limits import TEXT_CHARS_MAX
 from projections.rooms.names import spelling
 
 
@@ -17,23 +19,31 @@ def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Fit) -> str 
     index = index_of(catalog)
     for label in (*fit.needs, *fit.wishes):
         if spelling(label) not in index.labelled:
-            after = "in this term; there are" if (there := _labels(catalog)) else "in this term, nor any other"
-            return term_reason("no room has the label", label, after, there)
+            return _unknown_label(catalog, label)
     found = suited(catalog, fit)
     if classrooms and not found & ~index.labs:
-        return cut(_nearest(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit))
-    return cut(_nearest(catalog, LAB, index.everywhere.rooms, fit)) if labs and not found else None
+        return _nearest(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit)
+    return _nearest(catalog, LAB, index.everywhere.rooms, fit) if labs and not found else None
 
 
-def _labels(catalog: Catalog) -> Iterable[str]:
-    return sorted({spelling(label): label for room in catalog.offered for label in room.labels}.values())
+def _unknown_label(catalog: Catalog, label: str) -> str:
+    labels = sorted({spelling(name): name for room in catalog.offered for name in room.labels}.values())
+    if not labels:
+        return term_reason("no room has the label", label, "in this term, nor any other")
+    # A catalog can have thousands of labels, so the reply lists only the first ones.
+    listed = sum(chars <= TEXT_CHARS_MAX for chars in accumulate(map(len, labels)))
+    values: ReasonValues = {"label": label, "labels": labels[:listed], "more": len(labels) - listed}
+    text = term_reason("no room has the label", label, "in this term; there are", labels)
+    return DetailedReason.of(text, UNKNOWN_LABEL, values)
 
 
 def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Fit) -> str:
     labelled = suited(catalog, fit._replace(seats=0)) & rooms
     if not labelled:
-        return f"no {kind} has {fit._replace(seats=0)}"
+        return cut(f"no {kind} has {fit._replace(seats=0)}")
     largest = max(catalog.rooms[position].seats for position in positions_in(labelled))
     which = f"{kind} with {fit._replace(seats=0)}" if fit.needs else kind
-    known = f"the largest has {largest}" if largest else "the list does not say how many there are"
-    return f"no {which} has {fit.seats} seats; {known}"
+    if not largest:
+        return cut(f"no {which} has {fit.seats} seats; the list does not say how many there are")
+    text = cut(f"no {which} has {fit.seats} seats; the largest has {largest}")
+    return DetailedReason.of(text, TOO_FEW_SEATS, {"seats": fit.seats, "largest": largest})

@@ -1,12 +1,14 @@
-"""Refusals of the cluster in the reader's language.
+"""Translate the cluster's refusals into the user's language.
 
-A refusal has a code and an English sentence with the names of requests and rooms.
+A refusal is translated from the code and values of its `DetailedReason`. Older servers do not send them and older
+faculties do not forward them; in that case they are recovered from the English text.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Final
+from contextlib import suppress
+from typing import Any, Final
 from urllib.parse import urlencode
 
 from starlette.responses import RedirectResponse, Response
@@ -14,46 +16,73 @@ from starlette.responses import RedirectResponse, Response
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words
 from ops.web.texts import Texts
+from projections.rooms import commands
+from projections.rooms.commands import DetailedReason, ReasonValues
 from projections.rooms.hours import hours_of, in_weeks
 from projections.rooms.weeks import weeks_of
 
 ENGLISH: Final = "en"
-_OWNED: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
-_SAME: Final = r"\. Is .+ the room .+\?"
-_SIZE: Final = r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<most>\d+)"
-_SENTENCES: Final = {
-    "no_other": re.compile(r"no other room(?: with .+)? is free for (?P<program>.+) instead of (?P<room>.+)"),
-    "no_other_then": re.compile(
-        r"no other room(?: with .+)? is free at (?P<when>.+?)(?: in weeks (?P<weeks>.+?))? for (?P<program>.+) instead"
-        r" of (?P<room>.+)"
+_OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
+_LEGACY_PATTERNS: Final = {
+    commands.NO_OTHER_ROOM: (
+        r"no other room(?: with .+)? is free(?: at (?P<hours>.+?)(?: in weeks (?P<weeks>.+?))?)?"
+        r" for (?P<program>.+) instead of (?P<room>.+)"
     ),
-    "not_free": re.compile(f"room (?P<room>.+) is not free: {_OWNED}"),
-    "must_stay": re.compile(f"room (?P<room>.+) must stay as it is in the list: {_OWNED}(?:{_SAME})?"),
-    "no_label": re.compile(r"no room has the label (?P<label>.+) in this term; there are (?P<labels>.+)"),
-    "too_small": re.compile(_SIZE),
+    commands.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
+    commands.ROOM_MUST_STAY: rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?",
+    commands.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
+    commands.TOO_FEW_SEATS: (
+        r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
+    ),
 }
 
 
 def in_words(reason: str | None, say: Texts) -> str:
-    """The translated sentence; empty if there is no translation. The text of the code is then enough."""
+    """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
     if reason is None or say.language == ENGLISH:
         return reason or ""
-    found = ((key, sentence.fullmatch(reason)) for key, sentence in _SENTENCES.items())
-    return next((say(f"details.{key}", **_said(match, say)) for key, match in found if match), "")
+    if isinstance(reason, DetailedReason):
+        return _translate(reason.code, reason.values, say)
+    for code, pattern in _LEGACY_PATTERNS.items():
+        if match := re.fullmatch(pattern, reason):
+            return _translate(code, _legacy_values(match), say)
+    return ""
 
 
-def _said(sentence: re.Match[str], say: Texts) -> dict[str, str]:
-    """The names in a sentence, with hours in the reader's language."""
-    named = sentence.groupdict()
-    if "when" not in named:
-        return named
-    weeks = weeks_of(named["weeks"].split(", ")) if named["weeks"] else 0
-    return named | {"when": hours_in_words(in_weeks(hours_of(named["when"].split(", ")), weeks), say)}
+def _legacy_values(match: re.Match[str]) -> ReasonValues:
+    """Return the values that a current server would have sent with the matched text."""
+    values: dict[str, Any] = match.groupdict()
+    for name in values.keys() & {"hours", "weeks", "labels"}:
+        values[name] = values[name].split(", ") if values[name] else []
+    for name in values.keys() & {"seats", "largest"}:
+        values[name] = int(values[name])
+    return values
+
+
+def _translate(code: str, values: ReasonValues, say: Texts) -> str:
+    """Return the message for a reason code, or "" if the code is unknown or its values are unusable."""
+    match code, values:
+        case commands.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
+            return say("details.no_other", program=program, room=room)
+        case commands.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
+            with suppress(ValueError):
+                when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), say)
+                return say("details.no_other_then", program=program, room=room, when=when)
+        case commands.ROOM_TAKEN, {"room": room, "program": program}:
+            return say("details.not_free", room=room, program=program)
+        case commands.ROOM_MUST_STAY, {"room": room, "program": program}:
+            return say("details.must_stay", room=room, program=program)
+        case commands.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
+            shown = [*labels, "…"] if values.get("more") else labels
+            return say("details.no_label", label=label, labels=", ".join(shown))
+        case commands.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
+            return say("details.too_small", seats=seats, most=largest)
+    return ""
 
 
 def refused_at(here: str, answer: Res | None, say: Texts) -> Response:
-    """Redirect to the page of the form, with the reason of the refusal. An answer of None means: not known yet."""
-    why = {"rechazo": ""}
+    """Redirect to the form at `here` with the refusal in the query string. `answer` is None if no reply has arrived."""
+    query = {"rechazo": ""}
     if answer is not None:
-        why = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
-    return RedirectResponse(f"{here}{'&' if '?' in here else '?'}{urlencode(why)}", 303)
+        query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
+    return RedirectResponse(f"{here}{'&' if '?' in here else '?'}{urlencode(query)}", 303)
