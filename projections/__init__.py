@@ -1,3 +1,3 @@
-"""The applications: the states that follow from the events of a log, and the decisions on new requests."""
+"""The applications: state derived from the event log, and the decisions that produce new events."""
 
 import es  # noqa: F401 - it finds modules by their old paths (es.old_paths)

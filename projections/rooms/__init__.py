@@ -1,4 +1,4 @@
-"""The rooms application: who gets which classrooms and labs in which term (allocation rules A1-A21).
+"""Allocate classrooms and labs to programs, term by term (allocation rules A1-A21).
 
-Everything here is pure: time, state and catalog come in as arguments, events and answers go out as values.
+This package is pure: time, state and catalog are passed in, and events and replies are returned as values.
 """

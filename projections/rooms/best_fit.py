@@ -1,6 +1,7 @@
-"""The policy for requests that say what their rooms have to be like (`fit.Fit`).
+"""The policy for requests with requirements such as capacity, features or meeting times (`fit.Fit`).
 
-A label is compared by its spelling (`names.spelling`); a room's building and its id are labels, too.
+Labels are compared in normalized form (`names.spelling`). A room's building and its id also count as labels. Sets of
+rooms are bitmasks with one bit per catalog position.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ from projections.rooms.policy import BEST_FIT, Policy, Selection
 
 
 class Place(NamedTuple):
-    """Rooms, joined ones among them: their set, their positions, and the same with the smallest rooms first."""
+    """The rooms of a building or of the whole catalog, including joined rooms.
+
+    They are stored as a bitmask, as positions in catalog order, and as positions sorted by capacity.
+    """
 
     rooms: int
     positions: Sequence[int]
@@ -26,8 +30,11 @@ class Place(NamedTuple):
 
 
 class Index(NamedTuple):
-    """What the search needs of a catalog. `labelled` has the set of rooms for each label. `seats` has every number of
-    seats that occurs, and `with_seats` the set of rooms with at least that many."""
+    """Lookup tables for searching a catalog.
+
+    `labelled` maps each label to its rooms. `seats` lists the distinct capacities in ascending order, and `with_seats`
+    holds the rooms with at least each of those capacities.
+    """
 
     everywhere: Place
     buildings: Sequence[Place]
@@ -40,7 +47,7 @@ class Index(NamedTuple):
 
 @lru_cache(maxsize=16)
 def index_of(catalog: Catalog) -> Index:
-    """The index of a catalog, made for the first request that has a `fit`: most terms never need one."""
+    """Return the search index of a catalog. It is built on first use, because most terms never need one."""
     rooms = {position: room for position, room in enumerate(catalog.rooms) if position not in catalog.missing}
     labelled: defaultdict[str, int] = defaultdict(int)
     for position, room in rooms.items():
@@ -70,7 +77,7 @@ def _set(positions: Iterable[int]) -> int:
 
 
 def suited(catalog: Catalog, fit: Fit) -> int:
-    """The rooms that meet every need, free or not."""
+    """Return the rooms that have the required capacity and labels, whether free or not."""
     index = index_of(catalog)
     found = index.everywhere.rooms
     if fit.seats:
@@ -82,13 +89,16 @@ def suited(catalog: Catalog, fit: Fit) -> int:
 
 
 def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Fit) -> int:
-    """The suited rooms, free or not, that are kept for other faculties. Labs count only if `labs` are asked for."""
+    """Return the suitable rooms, free or not, that are reserved for other faculties.
+
+    Labs are included only if `labs` is not zero.
+    """
     found = suited(catalog, fit) & ~catalog.open_to(faculty_id)
     return found if labs else found & ~index_of(catalog).labs
 
 
 def available(catalog: Catalog, free: int, fit: Fit) -> int:
-    """The suited rooms that are free. A joined room is free if all its parts are."""
+    """Return the suitable rooms that are free. A joined room is free if all its parts are."""
     found = suited(catalog, fit)
     joined = found & index_of(catalog).joined
     for position in positions_in(joined):
@@ -98,20 +108,20 @@ def available(catalog: Catalog, free: int, fit: Fit) -> int:
 
 
 class _Pool:
-    """Suited rooms of one kind: a set for each level, the best level first."""
+    """Suitable rooms of one kind, grouped into preference levels with the best level first."""
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
         self._bits, self._is_by_seats = catalog.bits, is_by_seats
         self._levels = [level for level in levels if level]
         self._rooms = sum(self._levels)
-        self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # read faster than bits
+        self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
 
     def has(self, count: int, place: Place) -> bool:
-        """Whether a place has this many rooms, not counting that joined rooms may share parts."""
+        """Return whether `place` has at least `count` rooms of the pool, even if joined rooms among them overlap."""
         return (self._rooms & place.rooms).bit_count() >= count
 
     def best(self, count: int, place: Place) -> Sequence[_Ranked]:
-        """The best rooms of a place, `count` at most. No two of them share a part."""
+        """Return up to `count` of the best rooms in `place`, no two of which overlap."""
         chosen: list[_Ranked] = []
         if not count:
             return chosen
@@ -127,20 +137,22 @@ class _Pool:
 
 
 _Ranked = tuple[int, int]
-"""A room's level, and its position."""
+"""A room's preference level (0 is best) and its position."""
 
 
 def best_fit(
     catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Fit = ANY
 ) -> Selection | None:
-    """Choose among the rooms that meet every need, by these rules, the first one first:
+    """Choose among the free rooms that meet the requirements, or return None if the request must be denied.
 
-    1. rooms that meet more wishes
-    2. single rooms before joined ones
-    3. all rooms in one building, if one has enough
-    4. the smallest rooms if seats are asked for, or else the first ones of the list
+    The criteria, in order of priority:
 
-    Labs, mobile labs and partial proposals are as in `policy.whole_then_mobile` (A7).
+    1. rooms that match more preferences
+    2. single rooms before joined rooms
+    3. all rooms in one building, if a building has enough
+    4. the smallest rooms if a capacity is required, otherwise catalog order
+
+    Labs, mobile labs and partial proposals are handled as in `policy.whole_then_mobile` (A7).
     """
     index = index_of(catalog)
     levels = _levels(index, available(catalog, free, fit), fit.wishes)
@@ -165,14 +177,14 @@ BY_FIT: Final = Policy(2, BEST_FIT, best_fit)
 def choose(
     policy: Policy, catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Fit | None
 ) -> Selection | None:
-    """The rooms that a policy chooses. `best_fit` decides all requests that have a `fit`."""
+    """Choose rooms with `policy`, or with `best_fit` if the request has requirements (`fit`)."""
     if fit is None:
         return policy.choose(catalog, free, classrooms, labs, partial)
     return best_fit(catalog, free, classrooms, labs, partial, fit)
 
 
 def _levels(index: Index, found: int, wishes: Sequence[str]) -> Sequence[int]:
-    """The rooms in sets: those that meet most wishes first, and of these the single ones before the joined ones."""
+    """Group rooms into levels: most matched preferences first, and within those, single rooms before joined rooms."""
     met = [found]
     for wish in wishes:
         labelled = index.labelled.get(spelling(wish), 0)
@@ -183,7 +195,7 @@ def _levels(index: Index, found: int, wishes: Sequence[str]) -> Sequence[int]:
 def _in_one_building(
     catalog: Catalog, fit: Fit, pools: Sequence[_Pool], best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
-    """Rooms of one building that are as good as the best ones anywhere; None if no building has such rooms."""
+    """Return a selection within one building that is as good as the overall `best`, or None if there is none."""
     wanted = [[level for level, _ in one] for one in best]
     found, fewest_seats = None, 0
     for place in index_of(catalog).buildings:

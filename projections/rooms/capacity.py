@@ -1,7 +1,7 @@
-"""Whether the state has room for one more transaction (`limits.Bounds`).
+"""Enforce the quotas in `limits.Bounds`.
 
-A bound that will be free again by itself gives BUSY: ask again. Every other bound gives LIMIT_REACHED, with a sentence
-that says who can change that.
+A quota that frees up by itself produces BUSY, and the client should retry. Any other quota produces LIMIT_REACHED, with
+a message that says how to resolve it.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from projections.rooms.term import Term
 
 
 class Lack(NamedTuple):
-    """The reason why there is no room for one more: a code and a sentence."""
+    """The error code and message for an exceeded quota."""
 
     code: str
     reason: str
@@ -54,14 +54,17 @@ _FACULTIES: Final = Lack(LIMIT_REACHED, "no further faculty can be registered: u
 NO_MORE_PROGRAMS: Final = Lack(
     LIMIT_REACHED, "no further program of this faculty can be registered: use a registered one"
 )
-"""Faculties give this answer, too."""
+"""Faculty processes also send this refusal."""
 
 
 def lack_for(
     state: Inventory, bounds: Bounds, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
 ) -> Lack | None:
-    """The bound that a new transaction would exceed, or None. `term` is the transaction's term, None if it has to be
-    opened with the catalog `catalog_id`. `is_known`: its program is registered."""
+    """Return the refusal if a new transaction would exceed a quota, otherwise None.
+
+    `term` is None if the transaction would open its term with the catalog `catalog_id`. `is_known` is true if its
+    program is already registered.
+    """
     faculty, program = state.shares.used_by(command.faculty_id, command.program_id)
     held = len(state.holds)
     if held + faculty.held >= bounds.holds_max:
@@ -79,7 +82,10 @@ def lack_for(
 
 
 def lack_for_list(state: Inventory, bounds: Bounds, *, is_new_term: bool, is_new_list: bool) -> Lack | None:
-    """The bound that an operator's list of rooms would exceed, or None. It counts for no faculty's share."""
+    """Return the refusal if an operator's command would exceed a quota, otherwise None.
+
+    Operators are not charged to any faculty's share.
+    """
     terms_full = len(state.terms) >= bounds.open_terms_max or state.terms_ever >= bounds.terms_ever_max
     lists_full = len(state.catalogs) >= CATALOGS_MAX or len(state.sessions) >= bounds.transactions_max
     return _LISTS if (is_new_term and terms_full) or (is_new_list and lists_full) else None

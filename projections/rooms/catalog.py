@@ -1,8 +1,9 @@
-"""The rooms that exist: stable ids, kind, building, seats, labels (A1).
+"""The catalog of rooms, each with a stable id, kind, building, capacity and labels (A1).
 
-A room's place in its catalog is its *position*, and sets of rooms are integers with one bit per position. Events name
-rooms by position. Single rooms have the order of their list, and joined rooms come last. In a term whose list was
-replaced, a room keeps its position, and new ones come after them.
+A room's index in its catalog is its *position*. Events refer to rooms by position, and a set of rooms is a bitmask with
+one bit per position. A *joined* room is a combination of several *single* rooms. Single rooms are in the order of the
+imported list, followed by joined rooms. When a term's list is replaced, existing rooms keep their positions and new
+rooms are appended.
 """
 
 from __future__ import annotations
@@ -29,21 +30,21 @@ KINDS: Final = (CLASSROOM, LAB)
 SEATS_MAX: Final = 10_000
 
 _CATALOG_BYTES_MAX = ENTRY_BYTES_MAX - 64
-"""A catalog must fit into one event, together with its id."""
+"""A catalog and its id must fit into one event."""
 
 _BITS: Final = tuple(1 << position for position in range(ROOMS_MAX))
-"""The sets of single positions. All catalogs share these objects."""
+"""The bitmask of each position, shared by all catalogs to save memory."""
 
 
 def positions_in(rooms: int) -> Iterator[int]:
-    """The positions in a set of rooms, lowest first."""
+    """Yield the positions in a bitmask of rooms, in ascending order."""
     while rooms:
         yield (rooms & -rooms).bit_length() - 1
         rooms &= rooms - 1
 
 
 class Building(NamedTuple):
-    """The single rooms of a building: two sets of positions that count from `base`, the position of its first room."""
+    """The single rooms of a building. Both bitmasks are shifted right by `base`, the position of its first room."""
 
     name: str
     base: int
@@ -52,7 +53,7 @@ class Building(NamedTuple):
 
 
 class CatalogInvalid(ValueError):
-    """Rows that do not make a catalog. `problems` has one sentence for each problem, in the order of the rows."""
+    """Raised when rooms do not form a valid catalog. `problems` has one message per problem, in row order."""
 
     def __init__(self, problems: list[str]) -> None:
         super().__init__("; ".join(problems))
@@ -61,19 +62,20 @@ class CatalogInvalid(ValueError):
 
 @dataclass(slots=True, frozen=True, eq=False)
 class Catalog:
-    """An immutable catalog with all that a fast search needs. `Catalog.listed`, `of`, `relisted` and `from_rows` make
-    one.
+    """An immutable list of rooms with precomputed bitmasks for fast searches.
 
-    rooms, ids                by position, joined and missing rooms too
-    missing                   positions of rooms that the term once had; no request gets them
-    every, classrooms, labs   sets of the single rooms that are not missing
-    total, labs_total         the sizes of `every` and `labs`
-    bits                      by position, the set of single rooms that a room takes
-    is_joined                 whether any room takes several
-    building_at               by position, the index in `buildings`
-    building_from             by position, the lowest index of any single room from there on
-    kept                      the set of rooms that are kept for faculties, joined ones too
-    kept_for                  by a faculty's number, the set of rooms that are kept for it
+    Create one with `listed`, `of`, `relisted` or `from_rows`.
+
+    - `rooms`, `ids`: indexed by position, including joined and missing rooms
+    - `missing`: positions of rooms that were removed from the term; they are never allocated
+    - `every`, `classrooms`, `labs`: bitmasks of the single rooms that are not missing
+    - `total`, `labs_total`: the number of rooms in `every` and `labs`
+    - `bits`: for each position, the single rooms that the room occupies
+    - `is_joined`: whether the catalog has any joined room
+    - `building_at`: for each position, the index in `buildings`
+    - `building_from`: for each position, the lowest building index of any single room at or after it
+    - `kept`: the rooms that are reserved for specific faculties, including joined rooms
+    - `kept_for`: the reserved rooms by faculty id
     """
 
     catalog_id: str
@@ -99,24 +101,29 @@ class Catalog:
 
     @staticmethod
     def listed(rooms: Iterable[Room]) -> Catalog:
-        """The catalog of a list, in its own order. Raises CatalogInvalid."""
+        """Build a catalog that keeps the order of `rooms`, with joined rooms last. Raises CatalogInvalid."""
         return _checked(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
 
     @staticmethod
     def of(rooms: Iterable[Room]) -> Catalog:
-        """The catalog of `rooms` by building, then id, whatever their order. Raises CatalogInvalid. Equal rooms give an
-        equal `catalog_id`."""
+        """Build a catalog sorted by building and id. Raises CatalogInvalid.
+
+        The same rooms produce the same `catalog_id` in any input order.
+        """
         return _checked(tuple(sorted(rooms, key=_order)), frozenset())
 
     @staticmethod
     def from_rows(rows: Rows) -> Catalog:
-        """The catalog that gave these `rows`."""
+        """Rebuild a catalog from its stored `rows`."""
         return _made(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
 
     def relisted(self, listed: Catalog, renamed: Mapping[str, str] | None = None) -> Catalog:
-        """The catalog of a term that has this one and gets the rooms of `listed`. Known rooms keep their positions, new
-        ones come after them, and rooms that are not listed are missing. `renamed` has new names by old ones. If a
-        missing room has one of these new names, it gets the old one. Raises CatalogInvalid."""
+        """Return the catalog that results from replacing this catalog's rooms with those of `listed`.
+
+        Existing rooms keep their positions, new rooms are appended, and rooms that are no longer listed become missing.
+        `renamed` maps old ids to new ids. A missing room that has one of the new ids takes the old id in exchange.
+        Raises CatalogInvalid.
+        """
         renamed = renamed or {}
         names = {now: old for old, now in renamed.items()} | dict(renamed)
         offered = {room.id: room for room in listed.offered}
@@ -130,52 +137,51 @@ class Catalog:
         return _checked((*rooms, *offered.values()), missing)
 
     def has_still(self, position: int, before: Catalog) -> bool:
-        """Whether the room at a position is still there, with the kind and parts that it had in the catalog `before`.
-        """
+        """Return whether the room at `position` still exists with the same kind and parts as in `before`."""
         kind, parts = self.rooms[position].kind, self.bits[position]
         return position not in self.missing and (kind, parts) == (before.rooms[position].kind, before.bits[position])
 
     @property
     def offered(self) -> Sequence[Room]:
-        """The rooms that are not missing, joined ones last."""
+        """The rooms that have not been removed from the term."""
         if not self.missing:
             return self.rooms
         return [room for position, room in enumerate(self.rooms) if position not in self.missing]
 
     @property
     def single(self) -> Sequence[Room]:
-        """The rooms that are not missing, without joined ones."""
+        """The rooms that have not been removed from the term, excluding joined rooms."""
         return [room for room in self.offered if not room.parts]
 
     def singles(self, positions: tuple[int, ...]) -> int:
-        """The number of single rooms at `positions`: a joined room counts as its parts."""
+        """Count the single rooms at `positions`. A joined room counts once for each of its parts."""
         return sum(len(self.rooms[position].parts) or 1 for position in positions)
 
     def open_to(self, faculty_id: int) -> int:
-        """The set of rooms that a faculty's programs may get, with bits beyond the last position."""
+        """Return the bitmask of rooms that a faculty may use. Bits beyond the last position are also set."""
         return ~self.kept | self.kept_for.get(faculty_id, 0)
 
     def keepers(self, rooms: int) -> tuple[str, ...]:
-        """The names of the faculties for which any of these rooms is kept."""
+        """Return the names of the faculties for which any of these rooms is reserved."""
         kept = (self.rooms[position].kept_for for position in positions_in(rooms & self.kept))
         return tuple(dict.fromkeys(faculty.faculty for faculties in kept for faculty in faculties))
 
     @property
     def is_sample(self) -> bool:
-        """Whether these are the built-in rooms, which no university has."""
+        """Whether this is the built-in sample catalog."""
         return self.catalog_id == default_catalog().catalog_id
 
     @property
     def rows(self) -> Rows:
-        """The catalog as its event has it."""
+        """The catalog in the format stored in its event."""
         return _rows(self.rooms, self.missing)
 
     def names(self, positions: tuple[int, ...]) -> tuple[str, ...]:
-        """Room ids at `positions`."""
+        """Return the ids of the rooms at `positions`."""
         return tuple(map(self.ids.__getitem__, positions)) if positions else ()
 
     def mask(self, positions: Iterable[int]) -> int:
-        """The set of single rooms that those at `positions` take."""
+        """Return the bitmask of the single rooms occupied by the rooms at `positions`."""
         bits = self.bits
         rooms = 0
         for position in positions:
@@ -188,7 +194,7 @@ def _order(room: Room) -> tuple[bool, str, str]:
 
 
 def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> Rows:
-    """In the form of the first version if that can hold the rooms, so that older programs can read them."""
+    """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
     is_plain = not missing and not any(room.labels or room.parts or room.kept_for for room in rooms)
     return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_order) else rows_of(rooms, missing)
 
@@ -224,7 +230,7 @@ def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
 
 
 def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
-    """What is wrong with joined rooms that are not missing."""
+    """Yield an error message for each invalid joined room, ignoring missing rooms."""
     offered = [room for position, room in enumerate(rooms) if position not in missing]
     single = {room.id: room for room in offered if not room.parts}
     for room in offered:
@@ -294,8 +300,10 @@ def _building_from(building_at: tuple[int, ...], every: int) -> tuple[int, ...]:
 
 
 def parse_rooms(rows: Iterable[Mapping[str, str]]) -> Catalog:
-    """A catalog from the rows of a table with the columns id, kind, building, seats (rows count from 1).
-    Raises CatalogInvalid with one sentence for every row at fault."""
+    """Build a catalog from table rows with the columns id, kind, building and seats.
+
+    Raises CatalogInvalid with one message per invalid row. Rows are numbered from 1.
+    """
     rooms: list[Room] = []
     problems: list[str] = []
     for number, row in enumerate(rows, start=1):
@@ -317,7 +325,7 @@ def _parse_room(row: Mapping[str, str]) -> Room | str:
 
 
 def room_fault(room: Room, seats: str | None = None) -> str | None:
-    """What is wrong with one room by itself, in a sentence, or None. `seats` is the text that stood in the list."""
+    """Return an error message if a room is invalid, otherwise None. `seats` is the capacity as written in the input."""
     for name in ("id", "kind", "building"):
         if not is_name(value := getattr(room, name)):
             return f"{name} {name_fault(value)}"
@@ -332,7 +340,10 @@ def room_fault(room: Room, seats: str | None = None) -> str | None:
 
 @cache
 def default_catalog() -> Catalog:
-    """380 classrooms and 60 labs in 10 buildings: B01-C01 … B10-C38 and B01-L01 … B10-L06 (A1)."""
+    """Return the sample catalog: 380 classrooms and 60 labs in 10 buildings (A1).
+
+    The ids are B01-C01 … B10-C38 and B01-L01 … B10-L06.
+    """
     rooms = []
     for building in (f"B{number:02d}" for number in range(1, 11)):
         rooms += [Room(f"{building}-C{number:02d}", CLASSROOM, building, 40) for number in range(1, 39)]

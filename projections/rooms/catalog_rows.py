@@ -1,7 +1,7 @@
-"""Catalogs in the form of their events.
+"""Rooms, and the formats in which events store a catalog.
 
-The first version has plain rows. A catalog that these cannot hold has each building, kind and label once, and rows with
-indexes.
+Version 1 stores plain rows. Catalogs that need more use a string table, which holds each building, kind and label once,
+and rows that index into it.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ Row: TypeAlias = tuple[Any, ...]
 
 
 class Faculty(NamedTuple):
-    """A faculty that rooms are kept for. Requests are matched by its number; the name is only shown."""
+    """A faculty for which rooms are reserved. Requests are matched by id; the name is only for display."""
 
     faculty_id: int
     faculty: str
@@ -23,13 +23,14 @@ class Faculty(NamedTuple):
 
 
 class Room(NamedTuple):
-    """A room of a list.
+    """A room in a catalog.
 
-    kind       `classroom` or `lab`
-    seats      0 if they are not known
-    labels     what requests may need or wish for, such as equipment
-    parts      of a joined room: the ids of the single rooms that it is made of
-    kept_for   only programs of these faculties get the room; empty for all. A joined room is kept as its parts are
+    - `kind`: `classroom` or `lab`
+    - `seats`: the capacity, 0 if unknown
+    - `labels`: features that a request can require or prefer, such as equipment
+    - `parts`: for a joined room, the ids of the single rooms that it combines
+    - `kept_for`: the only faculties whose programs may get the room; empty for all. A joined room has the restrictions
+      of its parts
     """
 
     id: str
@@ -42,9 +43,12 @@ class Room(NamedTuple):
 
 
 class Rows(NamedTuple):
-    """Rooms in the order of their positions. With `words`, a row's kind, building and labels are indexes in it, and its
-    parts are positions. `missing` has the positions of rooms that the term once had. `kept` has for each faculty
-    its number, its name and the positions of the rooms that are kept for it."""
+    """A serialized catalog, with one row per room in position order.
+
+    If the string table `words` is not empty, a row's kind, building and labels are indexes into it, and its parts are
+    positions. `missing` lists the positions of rooms removed from the term. `kept` lists each faculty's id, its name
+    and the positions of the rooms reserved for it.
+    """
 
     rooms: tuple[Row, ...]
     words: tuple[str, ...] = ()
@@ -52,23 +56,23 @@ class Rows(NamedTuple):
     kept: tuple[tuple[int, str, tuple[int, ...]], ...] = ()
 
     def to_plain(self) -> tuple[Any, ...]:
-        """Without fields that older versions do not have, if they are empty."""
+        """Return the fields as a tuple, omitting empty trailing fields that older versions do not have."""
         if self.kept:
             return tuple(self)
         return self[:-1] if self.words else (self.rooms,)
 
 
 PLAIN_FIELDS: Final = 4
-"""The number of a room's fields in a catalog of the first version."""
+"""The number of fields per room in the version 1 format."""
 
 
 def plain_rows(rooms: Iterable[Room]) -> Rows:
-    """The form of the first version, for rooms without labels, parts and `kept_for`."""
+    """Serialize rooms in the version 1 format, which has no labels, parts or `kept_for`."""
     return Rows(tuple(room[:PLAIN_FIELDS] for room in rooms))
 
 
 def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> Rows:
-    """The later form, for any rooms."""
+    """Serialize rooms in the string table format, which can hold every field."""
     words: dict[str, int] = {}
     place = {room.id: position for position, room in enumerate(rooms)}
     rows = tuple(
@@ -83,7 +87,7 @@ def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> Rows:
 
 
 def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[Faculty, tuple[int, ...]]]:
-    """The faculties that rooms are kept for, each with the positions of these rooms."""
+    """Return each faculty that has reserved rooms, with the positions of those rooms."""
     kept: dict[Faculty, list[int]] = {}
     for position, room in enumerate(rooms):
         for faculty in room.kept_for:
@@ -92,7 +96,7 @@ def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[Faculty, tuple[int, ...]
 
 
 def rooms_of(rows: Rows) -> tuple[Room, ...]:
-    """Read either form."""
+    """Deserialize rooms from either format."""
     rooms, words, _, kept = rows
     if not words:
         return tuple(Room(*row) for row in rooms)

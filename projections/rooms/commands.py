@@ -1,6 +1,6 @@
-"""The commands of the rooms application, and its answers.
+"""The commands of the rooms application and their replies.
 
-Room ids in answers are strings, so that an answer can be encoded without any state.
+Replies identify rooms by id rather than by position, so they can be encoded without access to the state.
 """
 
 from __future__ import annotations
@@ -34,10 +34,10 @@ SIMILAR_NAME: Final = "SIMILAR_NAME"
 REPEATED: Final = "REPEATED"
 NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
 BUSY: Final = "BUSY"
-"""A bound is reached for now: ask again later."""
+"""A limit has been reached temporarily. Retry later."""
 
 LIMIT_REACHED: Final = "LIMIT_REACHED"
-"""A bound is reached until a registrar or an operator acts. Asking again does not help."""
+"""A quota has been reached. Retrying does not help until a registrar or operator intervenes."""
 
 # Codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM; docs/clients.md lists their values.
 NO_OTHER_ROOM: Final = "NO_OTHER_ROOM"
@@ -68,12 +68,12 @@ class DetailedReason(str):
 
 
 class Reserve(NamedTuple):
-    """Propose rooms (SOL).
+    """Request a proposal of rooms (SOL).
 
-    partial   accept fewer rooms if not all are free (A7)
-    fit       what each room has to be like, and when it is needed
-    checks    refuse a request that looks like a slip (`slips`)
-    hold_ms   how long the rooms are held; None for the configured time
+    - `partial`: accept fewer rooms if not all are free (A7)
+    - `fit`: the requirements for each room, and the meeting times
+    - `checks`: refuse the request if it looks like a mistake (`slips`)
+    - `hold_ms`: how long to hold the rooms; None for the configured time
     """
 
     transaction_id: str
@@ -90,7 +90,7 @@ class Reserve(NamedTuple):
     hold_ms: int | None = None
 
     def asks_like(self, other: Reserve | None) -> bool:
-        """Whether both ask for the same. `checks` and `hold_ms` do not count."""
+        """Return whether `other` is the same request, ignoring `checks` and `hold_ms`."""
         return other is not None and self[:_TREATMENT] == other[:_TREATMENT]
 
 
@@ -98,7 +98,7 @@ _TREATMENT: Final = Reserve._fields.index("checks")
 
 
 class Answer(NamedTuple):
-    """Accept or reject a proposal (ACK). Without `faculty_id`, the id must be held by one faculty only."""
+    """Accept or reject a proposal (ACK). Without `faculty_id`, the transaction id must be unique across faculties."""
 
     transaction_id: str
     faculty_id: int | None
@@ -106,7 +106,7 @@ class Answer(NamedTuple):
 
 
 class Release(NamedTuple):
-    """Give confirmed rooms back (A12). An actor other than the faculty itself must give a reason."""
+    """Release confirmed rooms (A12). `reason` is required unless the actor is the faculty itself."""
 
     transaction_id: str
     faculty_id: int
@@ -115,15 +115,17 @@ class Release(NamedTuple):
 
 
 class CloseTerm(NamedTuple):
-    """End a term: its holds end with it, its transactions are forgotten, its name is never reused (A10)."""
+    """Close a term, ending its holds and discarding its transactions. Its name can never be reused (A10)."""
 
     term: str
     actor: str
 
 
 class OpenTerm(NamedTuple):
-    """Open a term with these rooms, or replace the rooms of an open one (ABR). `renamed` has the old and the new names
-    of rooms that are the same."""
+    """Open a term with these rooms, or replace the rooms of an open term (ABR).
+
+    `renamed` holds (old id, new id) for each renamed room.
+    """
 
     transaction_id: str
     term: str
@@ -133,8 +135,10 @@ class OpenTerm(NamedTuple):
 
 
 class Change(NamedTuple):
-    """Replace a room of a transaction by the room `to`. With an empty `to` the room is given back; with None the server
-    chooses one that fits."""
+    """Replace one room of a transaction with the room `to`.
+
+    An empty `to` releases the room. With None, the server chooses a suitable replacement.
+    """
 
     faculty_id: int
     transaction_id: str
@@ -143,7 +147,7 @@ class Change(NamedTuple):
 
 
 class Correct(NamedTuple):
-    """Move, close and reopen rooms of an open term: all of it or nothing (CAM)."""
+    """Move, close and reopen rooms of an open term in one atomic step (CAM)."""
 
     transaction_id: str
     term: str
@@ -155,7 +159,7 @@ class Correct(NamedTuple):
 
 
 class RaiseAlert(NamedTuple):
-    """Record an alert of the server itself, such as an overload (A13). `term` is None if it concerns no term."""
+    """Record an alert raised by the server, such as an overload (A13). `term` is None if no term is affected."""
 
     code: str
     term: str | None
@@ -165,8 +169,10 @@ Command = Reserve | Answer | Release | CloseTerm | OpenTerm | Correct | RaiseAle
 
 
 class Proposal(NamedTuple):
-    """Rooms that are held until `deadline_us` (PROP). The three tuples of room ids are disjoint. `fit` repeats what was
-    asked of each room."""
+    """Rooms that are held for a request until `deadline_us` (PROP).
+
+    The three tuples of room ids are disjoint. `fit` echoes the request's requirements.
+    """
 
     transaction_id: str
     classrooms: tuple[str, ...]
@@ -179,10 +185,11 @@ class Proposal(NamedTuple):
 class Result(NamedTuple):
     """The result of a transaction (RES).
 
-    classrooms, labs, mobile   the rooms that were given, with ACCEPTED only
-    fit                        what was asked of each room, with ACCEPTED only
-    now                        the rooms after corrections, None if there was no correction
-    known                      for a request that looks like a slip: the name or the transaction that was probably meant
+    - `reason`: an English message; for some refusals, a `DetailedReason`
+    - `classrooms`, `labs`, `mobile`: the rooms granted (ACCEPTED only)
+    - `fit`: the request's requirements (ACCEPTED only)
+    - `now`: the rooms after corrections; None if there were no corrections
+    - `known`: for a suspected mistake, the similar name or the id of the duplicated transaction
     """
 
     transaction_id: str
@@ -198,8 +205,11 @@ class Result(NamedTuple):
 
 
 class TermResult(NamedTuple):
-    """The answer to CloseTerm: ACCEPTED, or INVALID with a code. With ACCEPTED, `classrooms` and `labs` count the
-    confirmed rooms that ended with the term, mobile labs as classrooms, and `holds` the proposals."""
+    """The reply to `CloseTerm`: ACCEPTED, or INVALID with a code.
+
+    If accepted, `classrooms` and `labs` count the confirmed rooms that ended with the term, with mobile labs counted as
+    classrooms, and `holds` counts the pending proposals.
+    """
 
     term: str
     status: str
@@ -211,7 +221,10 @@ class TermResult(NamedTuple):
 
 
 class Done(NamedTuple):
-    """The answer to OpenTerm and Correct: it is done (HEC). Each change names the room that was given."""
+    """The reply to a successful `OpenTerm` or `Correct` (HEC).
+
+    Each change names the room that was actually assigned.
+    """
 
     transaction_id: str
     term: str

@@ -1,4 +1,4 @@
-"""Live holds: found by transaction, ordered by deadline (A9)."""
+"""Holds: rooms reserved for proposals that await an answer, indexed by transaction and by deadline (A9)."""
 
 from __future__ import annotations
 
@@ -15,8 +15,11 @@ _ENDED_SLACK = 64
 
 @dataclass(slots=True, eq=False)
 class Hold:
-    """The `rooms` of `term` that one transaction holds since the event `seq`. `expiry_us` is the deadline without the
-    extensions that were granted before the hold began. `Holds.deadline_us` gives the deadline itself."""
+    """The rooms of a term that are held for one transaction since event `seq`.
+
+    `expiry_us` is the deadline minus all extensions granted before the hold began. Use `Holds.deadline_us` to get the
+    actual deadline.
+    """
 
     request_id: str | bytes
     reserved: Reserved
@@ -28,8 +31,11 @@ class Hold:
 
 
 class Holds:
-    """The live holds of all terms. Extending all deadlines is one addition. An ended hold stays in the heap until it
-    comes up, or until ended holds outnumber the live ones."""
+    """The active holds of all terms.
+
+    Deadlines are stored relative to a shared offset, so extending all of them is a single addition. An ended hold stays
+    in the heap until it reaches the top, or until ended holds outnumber active ones.
+    """
 
     __slots__ = ("_ended", "_extended_us", "_heap", "_holds", "_live")
 
@@ -41,22 +47,22 @@ class Holds:
         self._extended_us = 0
 
     def __len__(self) -> int:
-        """The number of live holds."""
+        """Return the number of active holds."""
         return self._live
 
     def find(self, faculty_id: int, request_id: str | bytes) -> Hold | None:
-        """The live hold of one transaction, or None."""
+        """Return the active hold of a transaction, or None."""
         for hold in self._holds.get(request_id, ()):
             if hold.reserved.faculty_id == faculty_id:
                 return hold
         return None
 
     def find_all(self, request_id: str | bytes) -> tuple[Hold, ...]:
-        """The live holds of all faculties with this id."""
+        """Return the active holds with this request id, across all faculties."""
         return self._holds.get(request_id, ())
 
     def deadline_us(self, hold: Hold) -> int:
-        """The log time from which an answer is too late (A9)."""
+        """Return the log time at which the hold expires (A9)."""
         return hold.expiry_us + self._extended_us
 
     def begin(
@@ -74,7 +80,7 @@ class Holds:
         heappush(self._heap, (hold.expiry_us, seq, hold))
 
     def end(self, faculty_id: int, request_id: str | bytes) -> Hold:
-        """Remove a live hold."""
+        """Remove an active hold and return it."""
         holds = self._holds.pop(request_id)
         for hold in holds:
             if hold.reserved.faculty_id == faculty_id:
@@ -91,22 +97,22 @@ class Holds:
         return hold
 
     def of_term(self, term: Term) -> list[Hold]:
-        """The live holds of one term."""
+        """Return the active holds of a term."""
         return [hold for hold in chain.from_iterable(self._holds.values()) if hold.term is term]
 
     def end_term(self, term: Term) -> list[Hold]:
-        """Remove all holds of a term."""
+        """Remove all holds of a term and return them."""
         holds = self.of_term(term)
         for hold in holds:
             self.end(hold.reserved.faculty_id, hold.request_id)
         return holds
 
     def extend(self, by_us: int) -> None:
-        """Move all deadlines into the future (R13)."""
+        """Postpone all deadlines by `by_us` (R13)."""
         self._extended_us += by_us
 
     def next_deadline_us(self) -> int | None:
-        """The earliest deadline, or None."""
+        """Return the earliest deadline, or None if there are no holds."""
         heap = self._heap
         while heap and heap[0][2].ended:
             heappop(heap)
@@ -114,12 +120,12 @@ class Holds:
         return heap[0][0] + self._extended_us if heap else None
 
     def are_overdue(self, now_us: int) -> bool:
-        """Whether the deadline of any hold is reached."""
+        """Return whether any hold has reached its deadline."""
         deadline_us = self.next_deadline_us()
         return deadline_us is not None and deadline_us <= now_us
 
     def due(self, now_us: int, holds_max: int) -> list[Hold]:
-        """The expired holds, earliest deadline first, `holds_max` at most. They stay live."""
+        """Return up to `holds_max` expired holds, earliest deadline first, without removing them."""
         taken: list[tuple[int, int, Hold]] = []
         while len(taken) < holds_max:
             deadline_us = self.next_deadline_us()
@@ -136,6 +142,6 @@ class Holds:
         self._ended = 0
 
     def to_plain(self) -> Plain:
-        """Every hold by the sequence number of its event, with its deadline."""
+        """Return all active holds with their deadlines as plain data, ordered by sequence number."""
         live = sorted(chain.from_iterable(self._holds.values()), key=lambda hold: hold.seq)
         return tuple((hold.seq, hold.request_id, plain(hold.reserved), self.deadline_us(hold)) for hold in live)

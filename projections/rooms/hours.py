@@ -1,6 +1,6 @@
-"""Weekly hours: the meetings of a request.
+"""Weekly meeting times: representation, parsing, formatting and overlap tests.
 
-Only this module, `timetable` and the checker know the form of `Hours`. Other modules pass hours on and compare them.
+Only this module, `timetable` and the checker depend on the layout of `Hours`. Other modules treat it as opaque.
 """
 
 from __future__ import annotations
@@ -15,12 +15,15 @@ from projections.rooms.limits import MEETINGS_MAX
 from projections.rooms.weeks import Weeks, week_texts
 
 Hours: TypeAlias = tuple[int, ...]
-"""For each meeting, in order, its first slot and the one after its last. The weeks stand at the end, if the meetings
-are not in every week (`in_weeks`). Empty hours are the whole week, in every week."""
+"""Meeting times as a flat, sorted tuple: the start slot and the exclusive end slot of each meeting.
+
+If the meetings apply only in some weeks, the `Weeks` bitmask is appended (`in_weeks`). An empty tuple means all week,
+every week.
+"""
 
 DAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 SLOT_MINUTES: Final = 5
-"""A week has slots of five minutes, counted from Monday 00:00."""
+"""The length of a time slot. Slots are numbered from Monday 00:00."""
 
 SLOTS_A_DAY: Final = 24 * 60 // SLOT_MINUTES
 SLOTS_A_WEEK: Final = len(DAYS) * SLOTS_A_DAY
@@ -32,27 +35,27 @@ _MEETING: Final = re.compile(rf"({'|'.join(DAYS)}) (\d\d):([0-5][05])-(\d\d):([0
 
 
 def meetings(hours: Hours) -> Iterator[tuple[int, int]]:
-    """The first slot of each meeting, and the one after its last."""
+    """Yield the start slot and the exclusive end slot of each meeting."""
     return zip(hours[::2], hours[1::2], strict=False)
 
 
 def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
-    """The same meetings, in these weeks only."""
+    """Restrict meeting times to the given weeks; 0 leaves them unrestricted."""
     return (*hours, weeks) if weeks else hours
 
 
 def weeks_in(hours: Hours) -> Weeks:
-    """In which weeks these meetings are; 0: in all."""
+    """Return the weeks in which the meetings take place; 0 means every week."""
     return hours[-1] if len(hours) % 2 else 0
 
 
 def slots(hours: Hours) -> Iterator[int]:
-    """Every slot of every meeting."""
+    """Yield every slot of every meeting."""
     return chain.from_iterable(starmap(range, meetings(hours)))
 
 
 def are_hours(hours: Hours) -> bool:
-    """Whether these are hours: meetings in order, each on one day, no two of them at the same time."""
+    """Return whether the meetings are valid: sorted, not overlapping, each within one day, at most MEETINGS_MAX."""
     if len(hours) % 2 or len(hours) > 2 * MEETINGS_MAX:
         return False
     free_from = 0
@@ -64,7 +67,7 @@ def are_hours(hours: Hours) -> bool:
 
 
 def do_meet(one: Hours, other: Hours) -> bool:
-    """Whether two hours have a slot in common. The whole week meets all hours."""
+    """Return whether two sets of meeting times overlap. Empty times mean all week and overlap everything."""
     if not one or not other:
         return True
     weeks = weeks_in(one), weeks_in(other)
@@ -72,12 +75,12 @@ def do_meet(one: Hours, other: Hours) -> bool:
 
 
 def slots_in_common(one: Hours, other: Hours) -> int:
-    """The number of slots of a week that both have. Their weeks do not count."""
+    """Count the weekly slots that two sets of meeting times share, ignoring the weeks in which they apply."""
     return (_bits(one) & _bits(other)).bit_count()
 
 
 def _bits(hours: Hours) -> int:
-    """The slots as a set: an integer with one bit for each."""
+    """Return the slots as a bitmask."""
     bits = 0
     for start, end in meetings(hours or (0, SLOTS_A_WEEK)):
         bits |= (1 << end) - (1 << start)
@@ -85,12 +88,12 @@ def _bits(hours: Hours) -> int:
 
 
 def in_order(found: Iterable[tuple[int, int]]) -> Hours:
-    """Sort meetings into hours. Equal ones count once; others may still overlap (`are_hours`)."""
+    """Sort meetings into `Hours` and remove duplicates. Overlaps are not checked; use `are_hours` for that."""
     return tuple(chain.from_iterable(sorted(set(found))))
 
 
 def hour_texts(hours: Hours) -> list[str]:
-    """Each meeting as messages and exports have it: `MO 08:00-09:50`."""
+    """Format each meeting for messages and exports: `MO 08:00-09:50`."""
     return [_text(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours)]
 
 
@@ -103,7 +106,7 @@ def _times(start: int, end: int) -> str:
 
 
 def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
-    """The days of the meetings, by the slots after midnight at which they begin and end."""
+    """Map each pair of start and end slots, counted from midnight, to the days that have a meeting at that time."""
     days = defaultdict[tuple[int, int], list[int]](list)
     for start, end in meetings(hours):
         day, begins = divmod(start, SLOTS_A_DAY)
@@ -112,7 +115,7 @@ def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
 
 
 def hours_in_short(hours: Hours) -> str:
-    """All meetings in a short form for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
+    """Format meeting times compactly for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
     weeks = f" in weeks {', '.join(week_texts(weeks_in(hours)))}" if weeks_in(hours) else ""
     return ", ".join(
         f"{' '.join(DAYS[day] for day in days)} {_times(*times)}" for times, days in by_times(hours).items()
@@ -120,13 +123,13 @@ def hours_in_short(hours: Hours) -> str:
 
 
 def clock(minutes: int) -> str:
-    """Minutes after midnight as a time: `08:00`, at the latest `24:00`."""
+    """Format minutes after midnight as a time from `00:00` to `24:00`."""
     hour, minute = divmod(minutes, 60)
     return f"{hour:02d}:{minute:02d}"
 
 
 def hours_of(texts: Iterable[str]) -> Hours:
-    """Read what `hour_texts` writes, in any order. Raises ValueError with HOURS_RULE."""
+    """Parse meetings such as `MO 08:00-09:50`, in any order. Raises ValueError with HOURS_RULE."""
     found: list[tuple[int, int]] = []
     for text in texts:
         meeting = _MEETING.fullmatch(text)

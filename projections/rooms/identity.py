@@ -1,4 +1,4 @@
-"""The form in which transaction ids are stored, and the keys by which transactions are found (A10)."""
+"""The stored form of transaction ids, and the keys used to look transactions up (A10)."""
 
 from __future__ import annotations
 
@@ -10,12 +10,14 @@ _DIGEST_KEY = 2 << 32
 _ACT_KEY = b"\xff"
 _TEXT_BYTES_MAX = 40
 _DIGEST_BYTES = 20
-"""Two ids with the same digest take 2⁸⁰ tries to find, and would harm only the faculty that sends them."""
+"""Finding a collision takes 2⁸⁰ attempts, and would harm only the faculty that sends the two ids."""
 
 
 def request_id_of(transaction_id: str) -> str | bytes:
-    """A transaction id as the log stores it: a uuid in lowercase as 16 bytes, any other id unchanged.
-    `transaction_id_of` gives back exactly the text that came in."""
+    """Convert a transaction id to its stored form: 16 bytes for a lowercase UUID, otherwise the unchanged string.
+
+    `transaction_id_of` is the exact inverse.
+    """
     if len(transaction_id) != 36:
         return transaction_id
     digits = transaction_id.replace("-", "")
@@ -29,7 +31,7 @@ def request_id_of(transaction_id: str) -> str | bytes:
 
 
 def transaction_id_of(request_id: str | bytes) -> str:
-    """The transaction id as its client spelled it."""
+    """Convert a stored request id back to the transaction id that the client sent."""
     if isinstance(request_id, str):
         return request_id
     digits = request_id.hex()
@@ -37,16 +39,16 @@ def transaction_id_of(request_id: str | bytes) -> str:
 
 
 def act_key(actor: str, request_id: str | bytes) -> bytes:
-    """The key of an act outside a transaction, such as a correction. It differs from every `session_key`."""
+    """Return the lookup key of an administrative command, such as a correction. It never equals a `session_key`."""
     named = request_id if isinstance(request_id, bytes) else request_id.encode()
     return _ACT_KEY + blake2b(actor.encode() + b"\0" + named, digest_size=_DIGEST_BYTES).digest()
 
 
 def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
-    """The key of a transaction. Different pairs of faculty and id have different keys.
+    """Return the lookup key of a transaction, unique for each pair of faculty and request id.
 
-    A key takes 21 bytes for a uuid, and 45 at most for other ids. Long ids are replaced by a digest: a faculty may have
-    two million of them, with 800 bytes each. `faculty_id` is at most `limits.ID_MAX`.
+    A key takes 21 bytes for a UUID and at most 45 for other ids. Long ids are replaced by a digest, because a faculty
+    may have two million ids of up to 800 bytes each. `faculty_id` must not exceed `limits.ID_MAX`.
     """
     if isinstance(request_id, bytes):
         return faculty_id.to_bytes(5, "big") + request_id
@@ -57,7 +59,7 @@ def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
 
 
 def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | bytes]:
-    """The faculty and the request id of a `session_key`. `long_ids` has the ids of keys that only have a digest."""
+    """Return the faculty id and request id of a `session_key`. `long_ids` maps digest keys to their request ids."""
     faculty_id, named = int.from_bytes(key[1:5], "big"), key[5:]
     if not key[0]:
         return faculty_id, named
@@ -65,5 +67,5 @@ def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | byte
 
 
 def has_digest(key: bytes) -> bool:
-    """Whether a `session_key` does not tell its request id."""
+    """Return whether a `session_key` contains a digest instead of the request id itself."""
     return key[0] == _DIGEST_KEY >> 32

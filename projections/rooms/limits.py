@@ -1,4 +1,4 @@
-"""Every bound of the rooms application, in one place."""
+"""Size limits and quotas of the rooms application."""
 
 from __future__ import annotations
 
@@ -9,52 +9,55 @@ from es.names import ID_MAX as ID_MAX
 from es.names import TEXT_CHARS_MAX as TEXT_CHARS_MAX
 
 ROOMS_PER_REQUEST_MAX: Final = 1_000
-"""The most rooms of one kind in one request."""
+"""Maximum number of rooms of one kind in a request."""
 
 BUILDINGS_MAX: Final = 256
-"""Buildings of one catalog. A policy may look at all of them for one request."""
+"""Maximum number of buildings in a catalog. A policy may scan all of them for one request."""
 
 ROOMS_MAX: Final = 2_048
-"""Rooms of one catalog."""
+"""Maximum number of rooms in a catalog."""
 
 LABELS_MAX: Final = 16
-"""Labels of one room."""
+"""Maximum number of labels per room."""
 
 LABELS_ASKED_MAX: Final = 8
-"""The most labels that one request may need, and the most that it may wish for."""
+"""Maximum number of required labels in a request, and separately of preferred labels."""
 
 MEETINGS_MAX: Final = 21
-"""Meetings a week of one request: three a day."""
+"""Maximum number of weekly meetings in a request: three per day."""
 
 WEEKS_MAX: Final = 53
-"""Weeks of one term."""
+"""Maximum number of weeks in a term."""
 
 WEEK_TEXTS_MAX: Final = 10
-"""Runs of weeks that one request may name: every second week of 20 is one."""
+"""Maximum number of week ranges in a request, enough for every second week of a 20-week term."""
 
 HOLD_MS_MIN: Final = 1_000
 HOLD_MS_MAX: Final = 300_000
-"""The range of times for which a request may have its rooms held."""
+"""The shortest and longest hold time that a request may ask for."""
 
 CHANGES_MAX: Final = 500
-"""Changes of one correction."""
+"""Maximum number of changes in a correction."""
 
 CATALOGS_MAX: Final = 1_024
-"""Catalogs ever adopted by one cluster."""
+"""Maximum number of catalogs over the lifetime of a cluster."""
 
 
 @dataclass(slots=True, frozen=True)
 class Bounds:
-    """What one server accepts from all faculties together. Each faculty and each program may use a share of it
-    (`projections.rooms.shares`), except for `faculties_max`. Reading a log ignores these bounds, so that a log written
-    under wider ones can be read. A program that is alone can open a third of `open_terms_max`."""
+    """Quotas that a server enforces across all faculties.
+
+    Except for `faculties_max`, each faculty and program may use only a share of a quota (`projections.rooms.shares`);
+    for example, a single program can open a third of `open_terms_max`. Replay ignores quotas, so a log written under
+    larger ones remains readable.
+    """
 
     open_terms_max: int = 3_072
     transactions_per_term_max: int = 1_000_000
     transactions_max: int = 4_000_000
     holds_max: int = 65_536
     terms_ever_max: int = 100_000
-    """Terms ever opened, closed ones too: the name of a closed term is remembered for good."""
+    """Includes closed terms, because their names are stored permanently."""
 
     faculties_max: int = 1_000
     programs_max: int = 20_000

@@ -1,4 +1,4 @@
-"""What a new list of rooms would change in an open term."""
+"""Preview the effect of replacing the room list of an open term."""
 
 from __future__ import annotations
 
@@ -11,9 +11,12 @@ from projections.rooms.renames import perhaps_renamed, renamed
 
 
 class ListPreview(NamedTuple):
-    """`renamed` has new names of rooms by old ones. `questions` has the same for taken rooms that may have another name
-    in the list: a person has to confirm it. `is_sample`: the term has sample rooms; then `losing` counts the
-    requests that lose theirs."""
+    """The effect of a new room list on an open term.
+
+    `renamed` maps old to new ids for definite renames. `questions` does the same for probable renames of occupied
+    rooms, which a user must confirm. If the term has the sample rooms (`is_sample`), `losing` counts the requests that
+    would lose their rooms.
+    """
 
     renamed: Mapping[str, str]
     questions: Mapping[str, str]
@@ -22,7 +25,7 @@ class ListPreview(NamedTuple):
 
 
 def preview_of(past: Chronicle, name: str, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> ListPreview | None:
-    """The changes for the term `name`; None if it is not open. `said` is as for `renames.renamed`."""
+    """Return the preview for the term `name`, or None if it is not open. `said` lists the operator's renames."""
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None:
         return None

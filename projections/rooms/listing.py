@@ -1,4 +1,4 @@
-"""Decisions on lists of rooms: an operator opens a term with a list, or gives an open term another one."""
+"""Decide an operator's command to open a term or replace its room list (ABR)."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from projections.rooms.renames import perhaps_renamed, renamed
 from projections.rooms.term import Term
 
 SAMPLES_REPLACED: Final = "the sample rooms were replaced"
-"""Why the allocations of sample rooms are released."""
+"""The release reason logged for allocations of sample rooms."""
 
 _RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
-"""The events of one decision must fit one batch. An eighth of it is left for what the log adds to each event."""
+"""The events of one decision must fit into one batch. An eighth is left for the log's per-event overhead."""
 
 
 def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decision:
-    """ABR: open a term with a list of rooms, or replace the list of an open term.
+    """Decide an ABR: open a term with a room list, or replace the list of an open term.
 
-    - A repetition gets the first answer (A10). A list that the term already has changes nothing.
-    - Rooms that are taken must stay in the list.
-    - Sample rooms are the exception: allocations of sample rooms that are not in the list are released.
+    - A repeated command gets the first reply (A10). Submitting the term's current list changes nothing.
+    - Occupied rooms must remain in the list.
+    - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released.
     """
     transaction_id, name, rooms, actor, said = command
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
@@ -83,7 +83,9 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
 
 
 def _changed(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[Standing, int]]:
-    """The allocations with a room that would be missing, or have another kind or other parts, and the first such room.
+    """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
+
+    A room is changed if its kind or its parts differ.
     """
     for allocation in state.allocations(term):
         for position in allocation.positions:
@@ -95,7 +97,7 @@ def _changed(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[S
 def _must_stay(
     state: Inventory, term: Term, listed: Catalog, names: Mapping[str, str], allocation: Standing, position: int
 ) -> DetailedReason:
-    """The sentence about a taken room that the list lacks. It asks about another name that the room may have there."""
+    """Return the refusal for an occupied room that the new list removes or changes, suggesting a possible rename."""
     room = term.catalog.ids[position]
     now = perhaps_renamed(term.catalog, listed, names, [room]).get(room)
     question = "" if now is None else f". Is {now} the room {room}?"
@@ -107,7 +109,7 @@ def _must_stay(
 def _obstacle(
     state: Inventory, term: Term, changed: Sequence[tuple[Standing, int]], released: Sequence[Event]
 ) -> Lack | None:
-    """Why sample rooms cannot be replaced yet."""
+    """Return the reason why the sample rooms cannot be replaced yet, or None."""
     for allocation, position in changed:
         if allocation.is_held:
             held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"

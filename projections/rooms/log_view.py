@@ -1,4 +1,4 @@
-"""The events of a log, newest first, for lists on pages."""
+"""Queries for the paged list of log events, newest first."""
 
 from __future__ import annotations
 
@@ -11,8 +11,11 @@ from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
 
 
 class LogEvent(NamedTuple):
-    """An event. `request` is the number of the request that it is about. For other events it is None, and `body` has
-    the event's fields by name (`Chronicle.notes`)."""
+    """An event as shown in the list.
+
+    `request` is the number of the request that the event belongs to. For other events it is None, and `body` holds the
+    event's fields by name (`Chronicle.notes`).
+    """
 
     seq: int
     epoch: int
@@ -24,7 +27,7 @@ class LogEvent(NamedTuple):
 
 
 class Leader(NamedTuple):
-    """The primary, and the beginning of its first epoch."""
+    """The current primary, with the epoch and time at which it took that role."""
 
     name: str
     epoch: int
@@ -32,13 +35,13 @@ class Leader(NamedTuple):
 
 
 class LogView:
-    """Answers questions about events from a chronicle."""
+    """Look up and filter the events in a `Chronicle`."""
 
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
 
     def event(self, seq: int) -> LogEvent | None:
-        """The event with that number, or None."""
+        """Return the event with this sequence number, or None."""
         past = self._chronicle
         if not 1 <= seq <= past.seq:
             return None
@@ -56,14 +59,20 @@ class LogView:
         before: int | None = None,
         limit: int = 50,
     ) -> Sequence[LogEvent]:
-        """Events of these types and about requests of these faculties, the newest first, `limit` at most. `before`:
-        only events with smaller numbers."""
+        """Return up to `limit` events, newest first.
+
+        `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `before` is an exclusive
+        upper limit for the sequence number.
+        """
         last = self._chronicle.seq if before is None else min(before - 1, self._chronicle.seq)
         found = islice(self._matching(last, types, faculty_ids), limit)
         return [event for seq in found if (event := self.event(seq)) is not None]
 
     def moves(self, seq: int) -> Iterator[tuple[str, str, str | None]]:
-        """The changes of a correction: the program with its group, its old room, and its new one (None: given back)."""
+        """Yield (program and section, old room, new room) for each change of a correction.
+
+        The new room is None if the old one was released.
+        """
         past = self._chronicle
         for _, row, room, to in (move for move in past.moves if move.seq == seq):
             wish, program = past.wish_of(row), past.program_of(row)
@@ -71,12 +80,15 @@ class LogView:
             yield f"{program} {group}".rstrip(), ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
-        """The numbers of the requests (`Requests.story`) that a correction changed, each once."""
+        """Return the distinct numbers of the requests (`Requests.story`) that a correction changed."""
         past = self._chronicle
         return dict.fromkeys(past.decided[move.row] for move in past.moves if move.seq == seq).keys()
 
     def leader(self) -> Leader | None:
-        """The primary at the newest event. Its time includes epochs that only changed which servers are in sync."""
+        """Return the primary as of the latest event.
+
+        Epochs that only changed the in-sync set do not reset `since_us`.
+        """
         past = self._chronicle
         for seq, epoch in reversed(past.epochs):
             note = past.note(seq)
@@ -104,7 +116,7 @@ class LogView:
                 yield seq
 
     def _actor(self, event_type: str, row: int) -> str:
-        """The actor of a request's event: its faculty (A18), except for expiries and releases."""
+        """Return the actor of a request's event. This is its faculty (A18), except for expirations and releases."""
         past = self._chronicle
         if event_type == "Expired":
             return SYSTEM_ACTOR

@@ -1,4 +1,4 @@
-"""The rooms application as the kernel runs it."""
+"""The state machine of the rooms application, which the replication kernel runs."""
 
 from __future__ import annotations
 
@@ -18,12 +18,14 @@ from projections.rooms.limits import Bounds
 from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE
 
 HOLD_MS = 5_000
-"""The default time for which a proposal waits for its answer (A9)."""
+"""The default time after which an unanswered proposal expires (A9)."""
 
 
 class Rooms:
-    """The `es.machine.Machine` for rooms. New terms open with `catalog`, and keep it. `terms` are the terms that
-    requests may name; None for any."""
+    """The `es.machine.Machine` that allocates rooms.
+
+    Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
+    """
 
     name = NAME
     layout = saved.LAYOUT
@@ -42,13 +44,13 @@ class Rooms:
         self.inventory = Inventory()
 
     def fresh(self) -> Rooms:
-        """An empty machine of the same configuration."""
+        """Return a machine with the same configuration and an empty state."""
         machine = copy(self)
         machine.inventory = Inventory()
         return machine
 
     def decide(self, command: Any, now_us: int) -> Decision:
-        """See `es.machine.Machine.decide`. `command` is one of `commands.Command`; never raises on its content."""
+        """Decide a `commands.Command` without modifying the state. Invalid values are refused, never raised."""
         match command:
             case Reserve():
                 return decide.reserve(self.inventory, self.settings, command, now_us)
@@ -67,25 +69,25 @@ class Rooms:
         raise AssertionError(f"not a command of the rooms application: {command!r}")
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
-        """See `es.machine.Machine.evolve`. Conservation (A14) is asserted after every event."""
+        """Apply an event to the state, asserting that no room is lost or allocated twice (A14)."""
         self.inventory.record(event, seq, ts_us)
 
     def next_deadline(self) -> int | None:
-        """Log time (µs) of the earliest hold's deadline, or None."""
+        """Return the log time (µs) at which the next hold expires, or None."""
         return self.inventory.holds.next_deadline_us()
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
-        """An Expired event for each expired hold, earliest deadline first (A9)."""
+        """Return up to `events_max` Expired events for overdue holds, earliest deadline first (A9)."""
         return [decide.expiry_of(hold) for hold in self.inventory.holds.due(now_us, events_max)]
 
     def extend(self, by_us: int) -> None:
-        """Move every deadline `by_us` into the future (R13)."""
+        """Postpone all deadlines by `by_us` (R13)."""
         self.inventory.holds.extend(by_us)
 
     def to_plain(self) -> Plain:
-        """The whole state; equal for equal histories, whatever the hash seed (R14)."""
+        """Return the state as plain data. Equal histories produce equal data regardless of the hash seed (R14)."""
         return saved.save(self.inventory)
 
     def restore(self, plain: Any) -> None:
-        """See `es.machine.Machine.restore`."""
+        """Replace the state with the output of `to_plain`."""
         self.inventory = saved.load(plain)

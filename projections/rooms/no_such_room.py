@@ -1,4 +1,4 @@
-"""Requests that no room of the list could ever meet."""
+"""Detect requests that no room in the catalog could ever satisfy."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from projections.rooms.names import spelling
 
 
 def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Fit) -> str | None:
-    """A sentence with the reason and the nearest room; None if there are such rooms, free or not. A classroom may serve
-    as a lab (A7)."""
+    """Return the reason why no room, free or not, meets the requirements, or None if one does.
+
+    The reason names the closest match. A classroom may serve as a lab (A7).
+    """
     index = index_of(catalog)
     for label in (*fit.needs, *fit.wishes):
         if spelling(label) not in index.labelled:

@@ -1,7 +1,8 @@
-"""Policies choose the rooms of a request. Each is a pure function with a name and a number.
+"""Allocation policies: pure functions that choose the rooms for a request.
 
-A policy sees only the catalog, the free rooms and what was asked. Each decision records the number of its policy, and
-`reasons` runs that policy again. So a policy never changes: a better one gets a new name and a new number.
+A policy sees only the catalog, the free rooms and the request. Each decision records the number of its policy, and
+`reasons` reruns that policy to explain the decision. A released policy must therefore never change; add a new one with
+a new name and number instead.
 """
 
 from __future__ import annotations
@@ -13,8 +14,7 @@ from projections.rooms.catalog import Catalog
 
 
 class Selection(NamedTuple):
-    """Positions of the chosen rooms: three disjoint tuples in ascending order. `mobile` has classrooms that serve as
-    labs."""
+    """The positions of the chosen rooms, as three disjoint sorted tuples. `mobile` lists classrooms used as labs."""
 
     classrooms: tuple[int, ...]
     labs: tuple[int, ...]
@@ -22,11 +22,11 @@ class Selection(NamedTuple):
 
 
 Choose = Callable[[Catalog, int, int, int, bool], Selection | None]
-"""(catalog, set of free rooms, classrooms asked, labs asked, whether fewer will do) -> rooms, or None for a denial."""
+"""(catalog, bitmask of free rooms, classrooms, labs, whether fewer are acceptable) -> rooms, or None for a denial."""
 
 
 class Policy(NamedTuple):
-    """A policy with the number that events carry for its name."""
+    """An allocation policy. Events store its `number` instead of its `name`."""
 
     number: int
     name: str
@@ -34,10 +34,10 @@ class Policy(NamedTuple):
 
 
 def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> Selection | None:
-    """Choose labs first, and replace missing labs by free classrooms, which are then mobile labs (A7).
+    """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (A7).
 
-    - If there are too few rooms, the request is denied. With `partial` it gets what there is, classrooms first.
-    - All rooms come from the first building that has enough. If none has, the first free rooms of the list are taken.
+    - If there are too few rooms, return None. With `partial`, return the available rooms, classrooms first.
+    - All rooms come from the first building that has enough. If none has, take the first free rooms in the catalog.
     """
     free_classrooms = free & catalog.classrooms
     free_labs = free & catalog.labs
@@ -50,7 +50,7 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
         if not partial or classrooms + mobile + real_labs == 0:
             return None
     needed = classrooms + mobile
-    # No building before that of the lowest free room of the scarcer kind can do.
+    # Skip the buildings before the first free room of the scarcer kind: they cannot satisfy the request.
     scarce = free_labs if real_labs else free_classrooms
     first = catalog.building_from[(scarce & -scarce).bit_length() - 1]
     for _, base, building_classrooms, building_labs in catalog.buildings[first:]:
@@ -65,7 +65,7 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
 
 
 def _lowest(rooms: int, count: int, base: int) -> tuple[int, ...]:
-    """The `count` lowest positions in `rooms`, which holds at least as many, shifted up by `base`."""
+    """Return the `count` lowest positions in `rooms`, each plus `base`. `rooms` must contain at least that many."""
     if not count:
         return ()
     start = (rooms & -rooms).bit_length() - 1
@@ -89,6 +89,6 @@ POLICIES: Final[dict[str, Policy]] = {
 }  # fmt: skip
 
 BEST_FIT: Final = "best-fit/1"
-"""The policy for requests that say what their rooms have to be like (`projections.rooms.best_fit`)."""
+"""The name of the policy for requests with requirements (`projections.rooms.best_fit`)."""
 
 POLICY_NAMES: Final[dict[int, str]] = {policy.number: policy.name for policy in POLICIES.values()} | {2: BEST_FIT}

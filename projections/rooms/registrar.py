@@ -1,4 +1,4 @@
-"""Decisions outside a request's transaction: rooms are given back, a term is closed, an alert is recorded."""
+"""Decide administrative commands: release rooms, close a term and record an alert."""
 
 from __future__ import annotations
 
@@ -16,8 +16,10 @@ from projections.rooms.term import Closure
 
 
 def release(state: Inventory, command: Release) -> Decision:
-    """Free the rooms of a confirmed allocation (A12). Its request keeps its result (A10). A repetition gets the first
-    answer again, even with another reason."""
+    """Release the rooms of a confirmed allocation (A12).
+
+    The original request keeps its result (A10). A repeated release gets the first reply, even with a different reason.
+    """
     field = _bad_release_field(command)
     if field is not None:
         return Answered(bad_field_result(command.transaction_id, field))
@@ -40,7 +42,7 @@ def release(state: Inventory, command: Release) -> Decision:
 
 
 def close_term(state: Inventory, command: CloseTerm) -> Decision:
-    """Close a term: its holds end and its transactions are forgotten (A10). A repetition gets the first answer."""
+    """Close a term, ending its holds and discarding its transactions (A10). A retry gets the first reply."""
     if not is_text(command.actor) or not is_text(command.term):
         return Answered(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
     term = state.terms.get(command.term)
@@ -56,8 +58,10 @@ def close_term(state: Inventory, command: CloseTerm) -> Decision:
 
 
 def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
-    """Record an alert of the server itself (A13). An alert about a term is recorded once until rooms of the term become
-    free; any other is recorded each time."""
+    """Record an alert raised by the server (A13).
+
+    An alert about a term is not recorded again until rooms of that term are freed. Other alerts are always recorded.
+    """
     term = None if command.term is None else state.terms.get(command.term)
     if term is not None and command.code in term.alerts:
         return Answered(None)

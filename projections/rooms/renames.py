@@ -1,4 +1,4 @@
-"""Rooms that have another name in a term's new list."""
+"""Detect rooms that were renamed in a term's new room list."""
 
 from __future__ import annotations
 
@@ -14,9 +14,11 @@ _WORDS: Final = re.compile(r"[^\W_]+")
 
 
 def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> dict[str, str]:
-    """New names of rooms by their old ones, where that is certain: the operator `said` so, or the names differ only in
-    the building's name before the number. Lists get such names when several buildings have the same number
-    (`nodes.rooms.lists.rooms`)."""
+    """Return the definite renames as a map from old to new room ids.
+
+    A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
+    importer adds that prefix when several buildings use the same room number (`nodes.rooms.lists.rooms`).
+    """
     gone, new = _differing(before, listed)
     found: dict[str, str] = {}
     for old, now in said:
@@ -32,7 +34,7 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
 def perhaps_renamed(
     before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
 ) -> dict[str, str]:
-    """Probable new names for those of `rooms` that the new list does not have. `known` is what `renamed` gives."""
+    """Guess new ids for those of `rooms` that are missing from the new list. `known` is the result of `renamed`."""
     gone, new = _differing(before, listed)
     buildings = {room.building for room in listed.offered}
     left = {name: room for name, room in new.items() if name not in known.values()}
@@ -51,7 +53,7 @@ def perhaps_renamed(
 
 
 def _differing(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
-    """The rooms that only the first list has, and those that only the second has, by name."""
+    """Return the removed rooms and the added rooms, each keyed by id."""
     old, new = ({room.id: room for room in catalog.offered} for catalog in (before, listed))
     return (
         {name: room for name, room in old.items() if name not in new},
@@ -60,12 +62,12 @@ def _differing(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[
 
 
 def _number(room: Room) -> str:
-    """A room's name without the building's name, which may stand before each part of a joined room."""
+    """Return a room's id without the building-name prefix, which each part of a joined room may have."""
     return "+".join(part.strip().removeprefix(f"{room.building} ") for part in room.id.split("+"))
 
 
 def _are_alike(one: str, other: str) -> bool:
-    """Whether both have the same numbers, or one has all words of the other."""
+    """Return whether two ids contain the same numbers or, if `one` has none, one contains all words of the other."""
     if numbers := _NUMBERS.findall(spelling(one)):
         return numbers == _NUMBERS.findall(spelling(other))
     words, others = (set(_WORDS.findall(spelling(name))) for name in (one, other))

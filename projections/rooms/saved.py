@@ -1,7 +1,7 @@
-"""The whole state of the rooms application as plain data, and back.
+"""Serialize the state of the rooms application for snapshots, and restore it.
 
-What follows from the rest is left out: `load` lets terms and holds take their rooms again, which also asserts that
-no room was lost (A14).
+Derived data is not saved. `load` rebuilds it by reapplying each allocation and hold to its term, which also asserts
+that no room was lost (A14).
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from projections.rooms.inventory import Inventory, rooms_of
 from projections.rooms.term import Closure, Term
 
 LAYOUT: Final = 1
-"""The number of this form: see `es.machine.Machine.layout`."""
+"""The version of the snapshot format (`es.machine.Machine.layout`)."""
 
 
 def save(state: Inventory) -> Plain:
-    """Everything that later events and decisions depend on, equal for equal histories."""
+    """Return everything that later events and decisions depend on. Equal histories produce equal data."""
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     return (
         tuple(sorted(state.catalogs.items())),
@@ -41,7 +41,7 @@ def save(state: Inventory) -> Plain:
 
 
 def load(saved: Any) -> Inventory:
-    """The state that `save` gave."""
+    """Rebuild the state from the output of `save`."""
     state = Inventory()
     catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds = saved
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
@@ -50,7 +50,7 @@ def load(saved: Any) -> Inventory:
     state.sessions.restore(sessions)
     state.shares.restore(shares)
     for name, number, catalog_id, closed, is_listed, transactions, opener, takers, alerts in terms:
-        own_name = name.encode().decode()  # a string of `saved` that is kept holds on to the memory around it
+        own_name = name.encode().decode()  # copy: the original would pin the snapshot's memory around it
         term = Term(own_name, number, state.catalog(catalog_id))
         state.add_term(term)
         term.closed = int.from_bytes(closed, "big")

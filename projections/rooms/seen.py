@@ -1,4 +1,4 @@
-"""Answers with a receipt that clients saw, and the events that they must stand for."""
+"""Results with receipts that clients observed, for comparison with the events in the log."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from projections.rooms import commands
 
 Transaction = tuple[int, str]
-"""Faculty id and transaction id."""
+"""A faculty id and a transaction id."""
 
 
 class Observation(NamedTuple):
-    """An ACCEPTED that a client saw: its receipt (`epoch` None: not noted) and its rooms."""
+    """An ACCEPTED result observed by a client, with its receipt and rooms. `epoch` is None if it was not recorded."""
 
     transaction_id: str
     faculty_id: int
@@ -25,7 +25,7 @@ class Observation(NamedTuple):
 
 
 class Ending(NamedTuple):
-    """Another result of a transaction that a client saw, or a release: its receipt and its outcome."""
+    """A denial, rejection, expiration or release observed by a client, with its receipt."""
 
     transaction_id: str
     faculty_id: int
@@ -37,8 +37,10 @@ class Ending(NamedTuple):
 
 
 class Closing(NamedTuple):
-    """The closing of a term that a client saw: its receipt, and the numbers of rooms and holds that ended. Mobile labs
-    count as classrooms."""
+    """A term closure observed by a client, with its receipt and the number of rooms and holds that it ended.
+
+    Mobile labs count as classrooms.
+    """
 
     term: str
     seq: int
@@ -50,7 +52,7 @@ class Closing(NamedTuple):
 
 
 class Settling(NamedTuple):
-    """A HEC that a client saw: its receipt, and the changes of a correction."""
+    """A HEC reply observed by a client, with its receipt and, for a correction, its changes."""
 
     term: str
     seq: int
@@ -60,7 +62,7 @@ class Settling(NamedTuple):
 
 
 Seen: TypeAlias = Observation | Ending | Closing | Settling
-"""What a client saw with a receipt."""
+"""Any reply with a receipt that a client observed."""
 
 EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
     (commands.DENIED, commands.NOT_ENOUGH_ROOMS): "Denied",
@@ -68,16 +70,18 @@ EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
     (commands.CANCELED, commands.ACK_TIMEOUT): "Expired",
     (commands.CANCELED, commands.RELEASED): "Released",
 }
-"""The type of event for each status and code of an Ending. No other result comes from an event."""
+"""The event type for each status and code of an `Ending`. No other combination corresponds to an event."""
 
 
 SETTLED: Final = "Settled"
-"""Stands for every type of event that a HEC may come from."""
+"""A placeholder for all event types that can produce a HEC reply."""
 
 
 class Named(NamedTuple):
-    """What an event and a receipt for it have in common: the type of event, the transaction or the name of the term
-    that it is about, and its rooms or counts."""
+    """The facts on which an event and its receipt must agree.
+
+    `whose` is the transaction or the name of the term. `what` holds the rooms, changes or counts.
+    """
 
     event_type: str | None
     whose: Transaction | str
@@ -85,7 +89,7 @@ class Named(NamedTuple):
 
 
 def what_was_seen(seen: Seen) -> Named:
-    """What the event of a receipt must say."""
+    """Return the facts that the event named by the receipt must contain."""
     match seen:
         case Settling():
             return Named(SETTLED, seen.term, tuple(map(tuple, seen.changes)))
@@ -100,7 +104,7 @@ def what_was_seen(seen: Seen) -> Named:
 
 
 def sentence_of(seen: Seen) -> str:
-    """The beginning of a sentence about what a client saw."""
+    """Describe a client's observation, as the beginning of an error message."""
     if isinstance(seen, Closing):
         return f"a client saw term {seen.term} closed"
     if isinstance(seen, Settling):
@@ -112,5 +116,5 @@ def sentence_of(seen: Seen) -> str:
 
 
 def name_of(transaction: Transaction) -> str:
-    """A transaction in a sentence."""
+    """Format a transaction for an error message."""
     return f"transaction {transaction[1]} of faculty {transaction[0]}"

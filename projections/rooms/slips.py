@@ -1,4 +1,4 @@
-"""Requests that look like a slip: they name a term in another spelling, or repeat what the program already has."""
+"""Detect suspected mistakes: a different spelling of an open term, or a duplicate of a program's latest request."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ from projections.rooms.term import Term
 
 
 def slip_in(state: Inventory, command: Reserve, term: Term | None) -> Result | None:
-    """The refusal of a request that looks like a slip, or None. `term` is the request's term, None if the request would
-    open it."""
+    """Return a refusal if the request looks like a mistake, otherwise None. `term` is None if it is not open yet."""
     if term is None:
         wanted = term_spelling(command.term)
         known = next((name for name in state.terms if term_spelling(name) == wanted), None)
@@ -35,7 +34,7 @@ def _refused(command: Reserve, code: str, sentence: str, known: str) -> Result:
 
 
 def _newest(state: Inventory, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Fit]] | None:
-    """The program's newest request that has or holds rooms, and what it asked for."""
+    """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     found, found_seq = None, 0
     for (_, request_id), kept in state.confirmed(term, command.faculty_id):

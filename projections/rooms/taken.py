@@ -1,4 +1,4 @@
-"""Suited rooms that a request did not get, and the requests that had them."""
+"""Find the requests that occupied the suitable rooms which another request could not get."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ SHOWN_MAX: Final = 5
 
 
 class Occupant(NamedTuple):
-    """A request that had a room. `hours` has those of its meetings that were in the way; empty for the whole week."""
+    """A request that occupied a room.
+
+    `hours` holds its conflicting meetings, and is empty if it had the room all week.
+    """
 
     request: int
     program: str
@@ -26,12 +29,12 @@ class Occupant(NamedTuple):
 
     @property
     def called(self) -> str:
-        """The program, with its group if there is one."""
+        """The program's name, followed by the section if there is one."""
         return f"{self.program} {self.group}".rstrip()
 
 
 class Taken(NamedTuple):
-    """Rooms that the same requests had. `by` is empty if the rooms were closed."""
+    """Rooms that were occupied by the same requests. `by` is empty if the rooms were closed."""
 
     rooms: Sequence[str]
     by: Sequence[Occupant]
@@ -40,8 +43,10 @@ class Taken(NamedTuple):
 def taken_for(
     past: Chronicle, catalog: Catalog, holders: Sequence[Holder], wish: Wish, rooms: int
 ) -> tuple[Sequence[Taken], int]:
-    """The requests that had the suited `rooms`, for SHOWN_MAX rooms at most, and the number of further rooms. `holders`
-    are the holders of all rooms then."""
+    """Return the occupants of up to SHOWN_MAX of the suitable `rooms`, and the number of rooms left out.
+
+    `holders` lists the holders of all rooms at the time of the decision.
+    """
     fit, rows = wish.fit or ANY, defaultdict[int, list[int]](list)
     for holder in holders:
         if do_meet(past.hours(holder.row), fit.times):
@@ -58,7 +63,7 @@ def taken_for(
 
 
 def _apart(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
-    """Rooms of which no two share a part, in the order in which a policy would choose them."""
+    """Yield non-overlapping rooms in the order in which a policy would choose them."""
     index, used = index_of(catalog), 0
     if not wish.labs:
         rooms &= ~index.labs

@@ -1,4 +1,4 @@
-"""The rooms of a term that are shared by the hour, and the hours at which they are taken."""
+"""Track when the rooms of a term that are allocated by the hour are occupied."""
 
 from __future__ import annotations
 
@@ -13,22 +13,24 @@ from projections.rooms.weeks import Weeks, each_week
 
 
 class Timetable:
-    """Rooms that are taken at some hours only. `rooms` is the set of all of them: an integer with one bit for each
-    position."""
+    """The occupancy, slot by slot, of rooms that are allocated by the hour.
+
+    `rooms` is the bitmask of all such rooms.
+    """
 
     __slots__ = ("_allocations", "_some_week", "_taken", "rooms")
 
     def __init__(self) -> None:
         self.rooms = 0
         self._taken: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
-        """By week and slot, the set of rooms that are taken then. Week 0 stands for every week."""
+        """The occupied rooms by week and slot. Week 0 holds the allocations that apply every week."""
         self._some_week: dict[int, int] = {}
-        """By slot, the rooms that are taken in any single week: quicker for requests that need every week."""
+        """The union of all individual weeks by slot, which speeds up requests that need every week."""
         self._allocations: Counter[int] = Counter()
-        """The number of allocations of each single room, which is given as a set."""
+        """The number of allocations of each single room, keyed by the room's bit."""
 
     def free_at(self, hours: Hours) -> int:
-        """The set of shared rooms that are free at all of these hours."""
+        """Return the shared rooms that are free at all of the given times."""
         taken, weeks = 0, weeks_in(hours)
         some = map(self._taken.get, each_week(weeks)) if weeks else (self._some_week,)
         for by_slot in filter(None, (self._taken.get(0), *some)):
@@ -37,7 +39,7 @@ class Timetable:
         return self.rooms & ~taken
 
     def take(self, rooms: int, hours: Hours) -> None:
-        """Add an allocation. Asserts that no other one has any of these rooms at these hours (A14)."""
+        """Add an allocation, asserting that none of its rooms is already occupied at these times (A14)."""
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
         own = self._of(hours)
         for by_slot in (*own, self._some_week) if weeks_in(hours) else own:
@@ -47,7 +49,7 @@ class Timetable:
         self.rooms |= rooms
 
     def leave(self, rooms: int, hours: Hours) -> int:
-        """Remove an allocation. Returns the set of its rooms that no other allocation has at any hour."""
+        """Remove an allocation, and return those of its rooms that have no other allocation."""
         for by_slot in self._of(hours):
             for slot in slots(hours):
                 assert by_slot[slot] & rooms == rooms, "a room is given back by an allocation that does not have it"
@@ -62,19 +64,21 @@ class Timetable:
         return unused
 
     def _of(self, hours: Hours) -> Sequence[dict[int, int]]:
-        """The entries of `_taken` for the weeks of these hours."""
+        """Return the entries of `_taken` for the weeks in which `hours` apply."""
         return [self._taken[week] for week in each_week(weeks_in(hours)) or (0,)]
 
     def copy(self) -> Timetable:
-        """A copy to try changes on."""
+        """Return an independent copy for trying out changes."""
         other = Timetable()
         other.rooms, other._some_week, other._allocations = self.rooms, self._some_week.copy(), self._allocations.copy()
         other._taken.update((week, by_slot.copy()) for week, by_slot in self._taken.items())
         return other
 
     def to_plain(self, size: int) -> Plain:
-        """Each slot at which any room is taken, with the set of these rooms in `size` bytes. The slots of every week
-        come first, then those of the term's first week, and so on."""
+        """Return each occupied slot with its bitmask of rooms, encoded in `size` bytes.
+
+        Slots that apply every week come first, followed by those of week 1, week 2 and so on.
+        """
         return tuple(
             (week.bit_length() * SLOTS_A_WEEK + slot, rooms.to_bytes(size, "big"))
             for week, by_slot in sorted(self._taken.items()) for slot, rooms in sorted(by_slot.items()) if rooms

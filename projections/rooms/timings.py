@@ -1,8 +1,10 @@
-"""The timings of every request, from the log and from what processes measured (A19).
+"""A read model of request latencies, built from the log and from the measurements of processes (A19).
 
-Each request is a row with three sources. The log has what was asked and how it ended. Servers and faculties give the
-duration of each leg (`Timing`, in the order of their numbers). A program gives the answer that it got (`Told`). They
-may come in any order. All times are boot times of one host in µs. A duration is None if no process measured it. """
+Each request is one row with three sources, which may arrive in any order. The log provides the request and its result.
+Servers and faculties provide the duration of each leg (`Timing`, in the order of their numbers). The program provides
+the reply that it received (`Told`). Timestamps are µs since boot on a single host. A duration is None if no process
+measured it.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +22,13 @@ from projections.rooms.identity import request_id_of, transaction_id_of
 from projections.rooms.upcast import record_of
 
 LEGS: Final = ("sol_prop", "ack_res", "sol_res", "program")
-"""SOL to PROP, ACK to RES, SOL to RES; `program`: from a program's request to its answer."""
+"""The measured intervals: SOL to PROP, ACK to RES, SOL to RES, and from a program's request to its reply."""
 
 SERVER: Final = "server"
 FACULTY: Final = "faculty"
 
 REQUESTS_MAX: Final = 100_000
-"""The most requests that are kept. The oldest one is forgotten first."""
+"""Default maximum number of requests to keep. The oldest is evicted first."""
 
 KEY_BYTES: Final = 16
 DEFINITE: Final = (ACCEPTED, DENIED, CANCELED)
@@ -34,20 +36,20 @@ _ENDINGS: Final[Mapping[str, str]] = {"Confirmed": ACCEPTED, "Rejected": CANCELE
 
 
 Measured: TypeAlias = tuple[str, str, str, int, int, str, int, int]
-"""The fields of a Timing without its number and code."""
+"""The fields of a `Timing` without `number` and `code`."""
 
 MeasuredResult: TypeAlias = tuple[str, str, str, int, int, str, int, int, str]
-"""The same with the code, which only faculties know."""
+"""The fields of `Measured` followed by the result code, which only faculties know."""
 
 
 class Timing(NamedTuple):
-    """One leg of a request, measured by one process.
+    """One latency measurement: the duration of one leg of a request, as seen by one process.
 
-    number       counts the timings of that process
-    ended_us     the boot time at which the leg ended; `us` is its duration
-    status       empty if the leg ended without a result
-    code         empty if there is none, or if the process does not know it
-    program_id   0 if the process does not know it
+    - `number`: a serial number within that process
+    - `ended_us`, `us`: the time since boot at which the leg ended, and its duration
+    - `status`: empty if the leg ended without a result
+    - `code`: empty if there is none or the process does not know it
+    - `program_id`: 0 if the process does not know it
     """
 
     number: int
@@ -63,7 +65,9 @@ class Timing(NamedTuple):
 
 
 class Source(NamedTuple):
-    """The process that measured: SERVER or FACULTY, its name, and the time at which its numbers began (µs, wall clock).
+    """The process that took a measurement.
+
+    `kind` is SERVER or FACULTY. `since_us` is the wall-clock time at which its serial numbers started.
     """
 
     kind: str
@@ -72,7 +76,7 @@ class Source(NamedTuple):
 
 
 class Told(NamedTuple):
-    """The last answer that a program got, and when it had begun to ask. `code` may say why it got no rooms."""
+    """The last reply that a program received, and when it first sent the request. `code` explains a refusal."""
 
     faculty_id: int
     program: str
@@ -90,8 +94,11 @@ class Told(NamedTuple):
 
 
 class Recovery(NamedTuple):
-    """A takeover (R5) in three steps: the silence of the old primary, from then to the first batch of the new epoch,
-    and from that batch to the first event of a client. `ts_us` is the log time of that batch."""
+    """The duration of a failover (R5), in three phases.
+
+    `detect_ms` is how long the old primary was silent, `promote_ms` lasts from then until the first batch of the new
+    epoch, and `first_event_ms` from that batch until the first client event. `ts_us` is the log time of that batch.
+    """
 
     epoch: int
     primary: str
@@ -104,12 +111,12 @@ class Recovery(NamedTuple):
 
 @dataclass(slots=True)
 class Request:
-    """One request and the duration of each leg.
+    """One request, with its result and the duration of each leg.
 
-    ended        its result in the log
-    told         the result that the program got
-    code         why it got no rooms
-    seq, epoch   of the event that ended it. If these and `term` are None, the log does not have the request
+    - `ended`: the status in the log
+    - `told`: the status that the program received
+    - `code`: the reason for a refusal
+    - `seq`, `epoch`: the event that ended the request; if these and `term` are None, the request is not in the log
     """
 
     faculty_id: int
@@ -140,12 +147,12 @@ class Request:
 
     @property
     def status(self) -> str | None:
-        """The result that the program got, or else the one in the log."""
+        """The status that the program received, falling back to the status in the log."""
         return self.told or self.ended
 
     @property
     def is_satisfied(self) -> bool:
-        """Whether the program got its rooms."""
+        """Whether the request was accepted."""
         return self.status == ACCEPTED
 
 
@@ -153,13 +160,13 @@ COLUMNS: Final = tuple(one.name for one in fields(Request))
 
 
 def key_of(request_id: str | bytes) -> bytes:
-    """The key of a row: the 16 bytes of a uuid, or the first 16 of the SHA-256 of any other id."""
+    """Return the key of a row: the 16 bytes of a UUID, or the first 16 bytes of the SHA-256 of any other id."""
     return request_id if isinstance(request_id, bytes) else sha256(request_id.encode()).digest()[:KEY_BYTES]
 
 
 @dataclass(slots=True)
 class Checkpoint:
-    """What was read so far: the log up to the batch that ends at `seq` with `hash`, and each source up to a number."""
+    """The read position: the `seq` and `hash` of the last batch, and the last serial number of each source."""
 
     seq: int = 0
     hash: bytes = GENESIS_HASH
@@ -167,8 +174,11 @@ class Checkpoint:
 
 
 class RequestTimings:
-    """Folds the log and the timings. Feed it every committed batch after `checkpoint.seq`, and timings in the order of
-    their numbers. Timings that it has read already are passed over."""
+    """Join the log with latency measurements, producing one row per request.
+
+    Pass it every committed batch after `checkpoint.seq`, and each source's measurements in serial order. Measurements
+    that it has already read are skipped.
+    """
 
     def __init__(self, requests_max: int = REQUESTS_MAX) -> None:
         self._requests_max = requests_max
@@ -179,10 +189,10 @@ class RequestTimings:
         self._terms: dict[int, str] = {}
         self._programs: dict[tuple[int, int], str] = {}
 
-    # -- the log
+    # -- Log events
 
     def feed(self, batch: Batch) -> None:
-        """Add the next committed batch. Raises UnknownEvent."""
+        """Apply the next committed batch. Raises UnknownEvent."""
         checkpoint = self.checkpoint
         assert batch.first_seq == checkpoint.seq + 1, f"expected seq {checkpoint.seq + 1}, not {batch.first_seq}"
         for entry in batch.entries:
@@ -237,11 +247,13 @@ class RequestTimings:
             waited_ms = (batch.ts_us - self.recoveries[-1].ts_us) / 1_000
             self.recoveries[-1] = self.recoveries[-1]._replace(first_event_ms=waited_ms)
 
-    # -- what was measured
+    # -- Measurements
 
     def take(self, source: Source, timing: Timing) -> None:
-        """Add what a process measured. If a request was repeated, its first timings count: they began with the
-        program's."""
+        """Add a measurement.
+
+        For a retried request the first one is kept, since it starts with the program's attempt.
+        """
         if timing.number <= self.checkpoint.numbers.get(source, 0):
             return
         self.checkpoint.numbers[source] = timing.number
@@ -258,11 +270,11 @@ class RequestTimings:
         if timing.leg == "program":
             if row.began_us is None:
                 row.began_us = timing.ended_us - timing.us
-            if row.told not in DEFINITE:  # what was not definite may become so when the program asks again
+            if row.told not in DEFINITE:  # a retry can turn an indefinite result into a definite one
                 row.told, row.code = timing.status, timing.code or (row.code if timing.status == row.ended else None)
 
     def tell(self, told: Told) -> None:
-        """Add the answer that a program got. It counts more than what other sources say."""
+        """Record the reply that a program received. It overrides the other sources."""
         row = self._row_of(told.faculty_id, request_id_of(told.transaction_id))
         row.program = told.program
         row.term, row.pattern = told.term or row.term, told.pattern
@@ -280,10 +292,10 @@ class RequestTimings:
                 self.forgotten += 1
         return row
 
-    # -- kept
+    # -- Serialization
 
     def to_plain(self) -> dict[str, Any]:
-        """All rows and the checkpoint, ready for JSON. `from_plain` reads them."""
+        """Return all rows and the read position as JSON-ready data for `from_plain`."""
         checkpoint = self.checkpoint
         return {
             "checkpoint": {
@@ -300,7 +312,7 @@ class RequestTimings:
 
     @classmethod
     def from_plain(cls, plain: Mapping[str, Any], requests_max: int = REQUESTS_MAX) -> RequestTimings:
-        """Read what `to_plain` gives. Raises KeyError, TypeError or ValueError for anything else."""
+        """Rebuild the model from the output of `to_plain`. Raises KeyError, TypeError or ValueError for other input."""
         model = cls(requests_max)
         kept = plain["checkpoint"]
         numbers = {Source(kind, name, since_us): number for kind, name, since_us, number in kept["numbers"]}
@@ -316,7 +328,9 @@ class RequestTimings:
 
 
 def _take_from_server(row: Request, server: str, timing: Timing) -> None:
-    """Add a server's timing. The time from SOL to RES is known only if one server saw both: after a takeover, none did.
+    """Add a server's measurement.
+
+    The SOL to RES time is known only if one server handled both messages, so it is missing after a failover.
     """
     match timing.leg:
         case "sol_prop" if row.server_sol_prop_us is None:

@@ -1,4 +1,4 @@
-"""The weeks of a term in which a request needs its rooms, counted from the first one."""
+"""Sets of term weeks, numbered from 1: representation, parsing and formatting."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import Final, TypeAlias
 from projections.rooms.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 
 Weeks: TypeAlias = int
-"""A set of weeks as an integer with one bit for each: week 1 is 1, week 2 is 2, week 3 is 4. 0 stands for all weeks."""
+"""A bitmask of weeks: week 1 is 1, week 2 is 2, week 3 is 4. The value 0 means every week."""
 
 WEEKS_RULE: Final = f"must be at most {WEEK_TEXTS_MAX} texts such as 1-7 or 9, of weeks 1 to {WEEKS_MAX}, none twice"
 _RUN: Final = re.compile(r"([1-9]\d?)(?:-([1-9]\d?))?", re.ASCII)
 
 
 def week_set(numbers: Iterable[int]) -> Weeks:
-    """The weeks with these numbers."""
+    """Return the bitmask of the given week numbers."""
     weeks = 0
     for number in numbers:
         weeks |= 1 << number - 1
@@ -24,7 +24,7 @@ def week_set(numbers: Iterable[int]) -> Weeks:
 
 
 def each_week(weeks: Weeks) -> Sequence[Weeks]:
-    """Sets with one of these weeks each, in order."""
+    """Split a bitmask into single-week bitmasks, in ascending order."""
     found = []
     while weeks:
         found.append(weeks & -weeks)
@@ -33,7 +33,7 @@ def each_week(weeks: Weeks) -> Sequence[Weeks]:
 
 
 def runs(weeks: Weeks) -> Sequence[tuple[int, int]]:
-    """The numbers of the first and the last week of each run without a gap."""
+    """Return the first and last week number of each range of consecutive weeks."""
     found: list[tuple[int, int]] = []
     for number in (week.bit_length() for week in each_week(weeks)):
         first, _ = found.pop() if found and found[-1][1] == number - 1 else (number, number)
@@ -42,12 +42,12 @@ def runs(weeks: Weeks) -> Sequence[tuple[int, int]]:
 
 
 def week_texts(weeks: Weeks) -> list[str]:
-    """Some weeks as messages and exports have them: `1-7`, `9`."""
+    """Format weeks as ranges for messages and exports: `1-7`, `9`."""
     return [str(first) if first == last else f"{first}-{last}" for first, last in runs(weeks)]
 
 
 def weeks_of(texts: Iterable[str]) -> Weeks:
-    """Read what `week_texts` writes, in any order. Raises ValueError with WEEKS_RULE."""
+    """Parse week ranges such as `1-7` or `9`, in any order. Raises ValueError with WEEKS_RULE."""
     weeks = 0
     for text in texts:
         run = _RUN.fullmatch(text)
@@ -61,5 +61,5 @@ def weeks_of(texts: Iterable[str]) -> Weeks:
 
 
 def are_weeks(weeks: Weeks) -> bool:
-    """Whether a term can have these weeks, and a message can name them."""
+    """Return whether the weeks are within WEEKS_MAX and form at most WEEK_TEXTS_MAX ranges."""
     return 0 <= weeks < 1 << WEEKS_MAX and len(runs(weeks)) <= WEEK_TEXTS_MAX
