@@ -1,1 +1,1 @@
-"""The rooms application's pages."""
+"""The web pages of the rooms application."""

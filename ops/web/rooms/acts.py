@@ -1,5 +1,4 @@
-"""Acts of people on the pages. Each one becomes a message to the cluster, as of any client, with a key of that
-person."""
+"""Send users' commands to the cluster, as an ordinary client with the user's own key, and check their permissions."""
 
 from __future__ import annotations
 
@@ -28,30 +27,30 @@ from projections.rooms.requests import Story
 
 AT_ONCE: Final = 32
 PATIENCE_S: Final = 1.0
-"""How long a page waits for the cluster. Without an answer by then it says so, and asks again."""
+"""How long a page waits for the cluster's reply before it reports the result as pending and retries."""
 
 MOVE, SWAP, CLOSE, REOPEN = "mover", "cambiar", "cerrar", "reabrir"
-"""Kinds of corrections, as in addresses."""
+"""The kinds of correction, as they appear in URLs."""
 
 TOO_MANY: Final = "TOO_MANY"
-"""The pages' own code for a correction that moves or gives back more rooms than one message may."""
+"""A code used only by the pages, for a correction with more changes than one message can hold."""
 
 Found = TypeVar("Found")
 
 
 def operator_of(person: Person | None) -> Principal | None:
-    """The operator that a person may speak for."""
+    """Return the operator principal that the user may act as, or None."""
     return next((one for one in (person.speaks_as if person else ()) if one.kind == "operator"), None)
 
 
 def corrections_of(person: Person | None, cell: Cell) -> Sequence[str]:
-    """The corrections that a person can make to a room."""
+    """Return the kinds of correction that the user may apply to a room."""
     possible = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
     return () if operator_of(person) is None else possible.get(cell.state, ())
 
 
 def speaker_for(person: Person | None, story: Story) -> Principal | None:
-    """The principal for which a person may release the rooms of a request: an operator, or its faculty."""
+    """Return the principal as which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(story.faculty_id)
     if story.result != CONFIRMED or person is None:
         return None
@@ -59,14 +58,16 @@ def speaker_for(person: Person | None, story: Story) -> Principal | None:
 
 
 def may_change(person: Person | None, story: Story) -> bool:
-    """Whether a person may move a request by the hour to other hours."""
+    """Return whether the user may change the meeting times of a request."""
     may_ask = person is not None and person.may_be(principals.program(story.faculty_id))
     return may_ask and bool(story.fit and story.fit.hours) and speaker_for(person, story) is not None
 
 
 class Acts:
-    """Sends acts to the cluster. Each one has its own thread and socket; all share one ZeroMQ context, made when
-    needed."""
+    """Send commands to the cluster without blocking the event loop.
+
+    Each command has its own thread and socket. All share one ZeroMQ context, which is created on first use.
+    """
 
     def __init__(self, config: ClusterConfig, follower: Follower) -> None:
         self._config = config
@@ -75,8 +76,11 @@ class Acts:
         self._under_way: dict[Hashable, asyncio.Future[Any]] = {}
 
     async def ask(self, faculty_id: int, asked: ProgramRequest, begun: Callable[[], None]) -> Res | None:
-        """The result of a program's request; None if it is not known yet: ask again with the same transaction id.
-        `begun` is called before the request is sent. Raises KeysError, or what `begun` raises."""
+        """Send a program's request to its faculty and return the result.
+
+        None means that the result is not known yet; retry with the same transaction id. `begun` is called before the
+        request is sent. Raises KeysError, or any exception from `begun`.
+        """
 
         def act(sockets: Context) -> Res:
             security = security_of(self._config, principals.program(faculty_id))
@@ -89,8 +93,10 @@ class Acts:
     async def settle(
         self, speaker: Principal, request: RegistrarRequest, begun: Callable[[], None]
     ) -> RegistrarAnswer | None:
-        """The same for a request of an operator or a faculty to the servers. It returns when the pages show the
-        result."""
+        """Send an administrative command to the servers as `speaker`, and return the reply or None, like `ask`.
+
+        After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
+        """
         if isinstance(request, CorrectRequest) and len(request.changes) > CHANGES_MAX:
             return Res(request.transaction_id, INVALID, TOO_MANY)
 
@@ -109,7 +115,7 @@ class Acts:
     async def decide(
         self, faculty_id: int, request: Reserve | Answer, begun: Callable[[], None]
     ) -> Proposal | RegistrarAnswer | None:
-        """The same for a faculty that asks for rooms or answers a proposal."""
+        """Send a faculty's SOL or ACK to the servers, and return the reply or None, like `ask`."""
 
         def act(sockets: Context) -> Proposal | RegistrarAnswer | None:
             servers = {server.name: server.requests for server in self._config.servers}
@@ -123,7 +129,7 @@ class Acts:
         return await self._once((faculty_id, type(request), request.transaction_id), act, begun)
 
     async def _once(self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None]) -> Found | None:
-        """Start an act, unless it is under way, and wait for its end for PATIENCE_S at most."""
+        """Start a command unless it is already in flight, and wait up to PATIENCE_S for its reply."""
         if key not in self._under_way:
             if len(self._under_way) >= AT_ONCE:
                 return None
@@ -147,5 +153,5 @@ class Acts:
             else:
                 loop.call_soon_threadsafe(answer.set_result, found)
 
-        threading.Thread(target=run, daemon=True).start()  # the process can end without waiting for an answer
+        threading.Thread(target=run, daemon=True).start()  # daemon: a pending reply must not delay shutdown
         return answer

@@ -1,4 +1,4 @@
-"""/pedir: a program asks for rooms."""
+"""/pedir: the form for requesting rooms."""
 
 from __future__ import annotations
 
@@ -42,27 +42,26 @@ from projections.rooms.weeks import Weeks, weeks_of
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"
 READ_WITHIN_S: Final = 2.0
-"""How long a page waits until a decision of the cluster is in the log here."""
+"""How long a page waits for a decision to appear in the local log."""
 
 FIT: Final = ("puestos", "necesita", "prefiere")
-"""Fields for the properties of rooms."""
+"""The form fields for room requirements."""
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
     "entendido",
 )  # fmt: skip
-"""`entendido` has the hours that the page has shown as understood."""
+"""`entendido` holds the parsed meeting times that were shown to the user for confirmation."""
 
 VALUE_CHARS_MAX: Final = 500
-"""How much of a typed value a form shows again."""
+"""The maximum length of a form value; longer input is truncated."""
 
 
 def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) -> Sequence[BaseRoute]:
-    """The pages of this module. Every form is answered with a redirect: going back or reloading a page sends
-    nothing."""
+    """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     async def form(request: Request) -> Response:
-        """The transaction id is in the address, so that a form that is sent twice makes one request."""
+        """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
         given, person, past = request.query_params, person_of(request), follower.chronicle
         if not given.get("id"):
             return _leading(PATH, dict(given) | {"id": str(uuid4())})
@@ -117,8 +116,10 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
         return RedirectResponse(f"{request_pages.PATH}/{number}{lacks}", 303)
 
     async def look_first(request: Request) -> Response:
-        """Hold rooms for some minutes, and show them. This needs the key of the faculty, and a program that has asked
-        before: only those have a number."""
+        """Hold rooms for a few minutes and show them, so that the user can accept or reject them.
+
+        This requires the faculty's key, and a program that has sent a request before and therefore has an id.
+        """
         values, person = _values(await form_of(request)), person_of(request)
         when = hours_typed(values["cuando"], texts_in(request))
         if any(_errors(values).values()) or when.problem or _shown(when.hours) != values["entendido"]:
@@ -168,7 +169,7 @@ def _values(given: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
-    """Keys of error texts, by the names of fields."""
+    """Validate the form, and return the translation key of each field's error, or None for a valid field."""
     errors: dict[str, str | None] = dict.fromkeys(FIELDS)
     if name_fault(composed(values["programa"])):
         errors["programa"] = "ask.wrong.program"
@@ -185,12 +186,12 @@ def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
 
 
 def _shown(hours: Hours) -> str:
-    """The hours in the form's field `entendido`."""
+    """Format meeting times for the form field `entendido`."""
     return ", ".join(hour_texts(hours))
 
 
 def _weeks(values: Mapping[str, str]) -> Weeks | None:
-    """The weeks that are typed; 0 means all, None that they are unclear."""
+    """Parse the weeks field. Return 0 for all weeks, or None if the input is invalid."""
     typed = "".join(values["semanas"].split()).replace("\N{EN DASH}", "-")
     try:
         return weeks_of(typed.split(",")) if typed else 0
@@ -199,7 +200,7 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
 
 
 def _fit(values: Mapping[str, str], hours: Hours) -> Fit | None:
-    """What the request needs of its rooms, and at which hours; None if it needs nothing special."""
+    """Build the requirements from the form, or return None if there are none."""
     seats, (needs, wishes) = int(values["puestos"] or 0), (tuple(labels_in(values[name])) for name in FIT[1:])
     fit = Fit(seats, needs, wishes, hours, composed(values["grupo"]), (_weeks(values) or 0) if hours else 0)
     return None if fit == ANY else fit
@@ -210,14 +211,17 @@ def _is_count(text: str, most: int) -> bool:
 
 
 def _labels(plan: Plan) -> Sequence[str]:
-    """The labels that a request can name. Buildings are labels, too."""
+    """Return the labels that a request can use, including building names."""
     return sorted({label for cell in plan.cells for label in (cell.room.building, *cell.room.labels)})
 
 
 async def _number(
     follower: Follower, faculty_id: int, transaction_id: str, *, held: bool = False
 ) -> int | None:
-    """The number of a request that was just decided, when the log here has it. With `held` a proposal is enough."""
+    """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.
+
+    With `held`, a pending proposal is sufficient.
+    """
     try:
         async with asyncio.timeout(READ_WITHIN_S):
             while True:

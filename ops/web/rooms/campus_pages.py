@@ -1,4 +1,4 @@
-"""/aulas: all rooms on one screen, with details of the chosen one: who has it, since when, and why."""
+"""/aulas: the room map, with a detail panel that shows who has the selected room, since when and why."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from projections.rooms.requests import Story
 
 
 class Detail(NamedTuple):
-    """The chosen room.
+    """The detail panel of the selected room.
 
-    story     the request that has it
-    reason    why it has the room, or why the room is closed
-    history   all requests that ever had it, the newest first, each with whether the room served as a lab
-    sharing   who has it by the hour, on the days that were asked about
-    groups    how many have it by the hour, for `minutes` a week in all
+    - `story`: the request that has the room
+    - `reason`: why that request got the room, or why the room is closed
+    - `history`: requests that have had the room, newest first, each with whether it served as a lab
+    - `sharing`: the requests that have it by the hour on the days in the search
+    - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
     """
 
     cell: Cell
@@ -47,12 +47,12 @@ class Detail(NamedTuple):
 
     @property
     def time(self) -> str:
-        """The minutes as hours and minutes."""
+        """`minutes`, formatted as hours and minutes."""
         return duration_in_words(self.minutes)
 
 
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
         plan, say = asked_plan(request, plans), texts_in(request)
@@ -90,7 +90,7 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
 
 
 def asked_plan(request: Request, plans: Plans) -> Plan:
-    """The plan of the term and hours in an address."""
+    """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     asked, say = request.query_params, texts_in(request)
     term = asked.get("periodo", plans.usual)
     try:
@@ -100,7 +100,7 @@ def asked_plan(request: Request, plans: Plans) -> Plan:
 
 
 def _fitting(plan: Plan, buildings: Sequence[Building]) -> Plan:
-    """The plan with only the rooms that the search finds."""
+    """Restrict the room map to the rooms that match the search's text and capacity."""
     return plan._replace(cells=[cell for building in buildings for cell in building.fitting])
 
 
@@ -114,7 +114,7 @@ def _search(request: Request) -> Search:
 def _table(
     plan: Plan, holders: Mapping[str, Sequence[Story]], say: Texts, search: Search
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
-    """The header and rows for the rooms that were found, with one row for each group that has a room."""
+    """Return the header and rows of the table of matching rooms, with one row per room and occupant."""
     kinds, states = say.table("rooms.kinds"), say.table("rooms.states")
     is_any_kept = any(cell.room.kept_for for cell in plan.cells)
     is_any_by_hour = any(story.hours for those in holders.values() for story in those)
@@ -133,12 +133,12 @@ def _table(
 
 
 def address_of(plan: Plan, plans: Plans) -> str:
-    """The beginning of addresses about this term."""
+    """Return a query string prefix that selects the map's term, ready for more parameters."""
     return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
 
 
 def _address_of_found(plan: Plan, plans: Plans, search: Search) -> str:
-    """The same, with the search."""
+    """Return a query string that selects the map's term and repeats the search."""
     asked = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
     return address_of(plan, plans) + urlencode({name: value for name, value in asked.items() if value})
 
@@ -166,7 +166,7 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
 
 
 def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Story], int]:
-    """The requests that have a room by the hour, in the order of the week, and their minutes a week in all."""
+    """Return the requests that have a room by the hour, in weekly order, and the minutes per week that they occupy."""
     tenants = follower.campus.tenants(plan.term).get(cell.room.id, ()) if plan.has_begun else ()
     by_hour = [one for one in tenants if one.hours]
     stories = [story for one in by_hour if (story := follower.requests.story(one.request)) is not None]
@@ -174,7 +174,7 @@ def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Story
 
 
 def _why(follower: Follower, story: Story, cell: Cell, say: Texts) -> str:
-    """Why a request has a room: the request and the free rooms at that time, or the last correction."""
+    """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     for correction in reversed(story.corrections):
         if correction.to == cell.room.id:
             return say("story.moved", **correction._asdict())

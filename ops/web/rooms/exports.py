@@ -1,4 +1,4 @@
-"""Tables of the pages as CSV files and spreadsheets."""
+"""Serve tables as CSV and XLSX downloads."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ _XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.shee
 
 
 def file_of(name: str, path: str, heads: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
-    """A table as a download. The suffix of the path chooses the format."""
+    """Return a table as a download, in the format given by the suffix of `path`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:
         return attached(f"{name}.{kind}", workbook(heads, rows), _XLSX)
-    file = StringIO("\ufeff")  # the byte order mark tells spreadsheets that this is UTF-8
+    file = StringIO("\ufeff")  # the byte order mark makes spreadsheet applications read the file as UTF-8
     file.seek(0, 2)
     write_csv(file, heads, rows)
     return attached(f"{name}.{kind}", file.getvalue(), "text/csv")
 
 
 def attached(name: str, content: str | bytes, media_type: str) -> Response:
-    """A download with that file name."""
+    """Return a response that downloads `content` under the file name `name`."""
     headers = {"Content-Disposition": f"attachment; filename*=UTF-8''{quote(name, safe='')}"}
     return Response(content, media_type=media_type, headers=headers)

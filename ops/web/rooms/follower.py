@@ -1,4 +1,4 @@
-"""Follow the logs of all servers on this machine. The pages show what they contain."""
+"""Keep the pages' read model current by following the logs of all servers on this machine."""
 
 from __future__ import annotations
 
@@ -26,21 +26,24 @@ from projections.rooms.log_view import LogView
 from projections.rooms.requests import Requests
 
 FRESH_S: Final = 1.5
-"""A reader reports several times a second, also without news. After a longer silence its log counts as not followed."""
+"""The read model counts as stale after this long without an update.
+
+Readers report several times a second, even if idle.
+"""
 
 READ_WITHIN_S: Final = 2.0
 RETRY_S: Final = 5.0
-"""The pause before an unreadable log is tried again: it may have been repaired."""
+"""The delay before reopening an unreadable log, which may have been repaired in the meantime."""
 
 
 class Freshness(NamedTuple):
-    """How current the pages are.
+    """How up to date the read model is.
 
-    is_live         a log was read to its end a moment ago
-    since_us        otherwise, the moment of the last news (wall clock, µs); None if there never were any
-    seq, end_seq    how far a long log is read, and its end
-    differ_at_seq   from this event on, the logs of two servers differ
-    troubles        a sentence for each server that has one
+    - `is_live`: whether a log was read to its end within the last FRESH_S
+    - `since_us`: when that last happened (wall clock, µs), or None if it never has
+    - `seq`, `end_seq`: the last event applied, and the last event in any log
+    - `differ_at_seq`: the first event at which the logs of two servers diverge, if any
+    - `troubles`: error messages by server name
     """
 
     is_live: bool
@@ -52,7 +55,7 @@ class Freshness(NamedTuple):
 
 
 class Change(NamedTuple):
-    """The terms and the requests (by number) that changed up to event `seq`."""
+    """The terms and request numbers affected by newly applied events, up to event `seq`."""
 
     seq: int
     terms: Collection[str]
@@ -60,8 +63,7 @@ class Change(NamedTuple):
 
 
 def _newest_snapshot(config: ClusterConfig) -> Chronicle:
-    """The history up to the newest snapshot on this machine. Whether it is that of the logs is seen when they are read.
-    """
+    """Load the read model from the newest local snapshot, if any. It is checked against the logs when they are read."""
     newest, snapshot = Chronicle(), None
     for server in config.servers:
         with suppress(SnapshotUnusable):
@@ -73,11 +75,11 @@ def _newest_snapshot(config: ClusterConfig) -> Chronicle:
 
 
 class Follower:
-    """Follows the logs from `start` to `stop`, in the event loop that calls them. All other methods only read.
+    """Follow the local logs between `start` and `stop`, updating the read model in the caller's event loop.
 
-    Each log has a child process that reads it, and a thread that listens to the child. So a damaged log holds up no
-    other. A batch is committed if any log has it as committed: the first log to deliver it counts, the others are
-    compared.
+    Each log is read by its own child process and relayed by its own thread, so a damaged log cannot block the others. A
+    batch is committed if any log has it as committed: the first copy to arrive is applied, and later copies are
+    compared with it. All other public methods are read-only.
     """
 
     def __init__(self, config: ClusterConfig) -> None:
@@ -97,11 +99,10 @@ class Follower:
         self._live_s = float("-inf")
         self._live_us: int | None = None
         self._unknown: str | None = None
-        """An event that this version cannot read. Nothing after it is shown."""
+        """The error for an event that this version cannot read. Later events are not applied."""
 
     async def start(self, on_change: Callable[[Change], None]) -> None:
-        """Begin to read, and return at once. `on_change` is called in this loop, once for all events that came
-        together."""
+        """Start following in the background. `on_change` is called in this event loop after each group of events."""
         self._on_change = on_change
         loop = asyncio.get_running_loop()
         for server in self._servers:
@@ -111,7 +112,7 @@ class Follower:
             thread.start()
 
     async def stop(self) -> None:
-        """End the child processes."""
+        """Stop the child processes and wait for their threads."""
         self._is_stopping.set()
         for child in list(self._children.values()):
             child.close()
@@ -119,18 +120,18 @@ class Follower:
             await asyncio.to_thread(thread.join)
 
     async def reads(self, seq: int) -> None:
-        """Wait a short time for an event that was just committed."""
+        """Wait up to READ_WITHIN_S for event `seq` to be applied."""
         with suppress(TimeoutError):
             async with asyncio.timeout(READ_WITHIN_S):
                 while self.chronicle.seq < seq:
                     await asyncio.sleep(0.02)
 
     async def hash_of(self, seq: int) -> str | None:
-        """The hash of the batch with an event, as in receipts; None if it has not been read yet."""
+        """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
         return self.chronicle.hash_of(seq).hex() if 1 <= seq <= self.chronicle.seq else None
 
     def freshness(self) -> Freshness:
-        """How current the pages are."""
+        """Return how up to date the read model is."""
         return Freshness(
             is_live=time.monotonic() - self._live_s < FRESH_S,
             since_us=self._live_us,
@@ -140,7 +141,7 @@ class Follower:
             troubles=dict(self._troubles),
         )
 
-    # -- in a log's thread
+    # -- Methods that run in a log's thread
 
     def _follow(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> None:
         while not self._is_stopping.is_set():
@@ -150,7 +151,7 @@ class Follower:
             self._is_stopping.wait(RETRY_S)
 
     def _hear(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
-        """Pass on what the child process of a log reads, until it ends. Gives the reason."""
+        """Relay updates from a log's child process until it ends. Return the error message, or "" if stopping."""
         with closing(Child(server.data, partial(news_of, server.data, self._begins_after), afresh=True)) as child:
             self._children[server.name] = child
             try:
@@ -160,7 +161,7 @@ class Follower:
                 return str(error)
         return ""
 
-    # -- in the event loop
+    # -- Methods that run in the event loop
 
     def _end(self, name: str, trouble: str) -> None:
         self._troubles[name] = trouble
@@ -186,7 +187,7 @@ class Follower:
             self._on_change(self._change_after(known_seq))
 
     def _read(self, name: str, batches: Collection[bytes]) -> None:
-        """Apply new batches, and compare the others with what another log had. Raises UnknownEvent."""
+        """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
         past = self.chronicle
         for data in batches:
             stamp = stamp_of(data)

@@ -1,4 +1,4 @@
-"""/solicitudes/N/horas: change the hours of a request. The change is a list with one row that replaces the request."""
+"""/solicitudes/N/horas: change a request's meeting times, by importing a one-row list that replaces the request."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from projections.rooms.requests import Story
 
 
 def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) -> list[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the form for changing meeting times."""
 
     def asked_story(request: Request) -> Story:
         story = follower.requests.story(request.path_params["number"])
@@ -49,7 +49,7 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
         return shown(request, story, typed)
 
     async def change(request: Request) -> Response:
-        """Lead to the preview. If the hours are unclear, or no room is free then, the request stays as it is."""
+        """Redirect to the preview, or show the form again if the times are invalid or no room is free then."""
         story, say = asked_story(request), texts_in(request)
         typed = str((await form_of(request)).get("cuando", "")).strip()[:500]
         try:

@@ -1,4 +1,4 @@
-"""Remarks on a list, in the reader's language."""
+"""Translate the notes and errors of a file import into the user's language."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ SHOWN_LINES: Final = 5
 
 
 def told(remarks: Iterable[Remark], say: Texts) -> Sequence[str]:
-    """A sentence for each remark."""
+    """Return a translated message for each note or error."""
     return [_sentence(remark, say) for remark in remarks]
 
 
 def refused(invalid: ListInvalid, say: Texts) -> str:
-    """Why a file holds no list."""
+    """Return the translated reason why a file could not be imported."""
     return _sentence(invalid.remark, say)
 
 
 def held(columns: Iterable[Column], say: Texts) -> Sequence[tuple[str, str]]:
-    """The title and the content of each column."""
+    """Return the title of each imported column and the translated name of the field that it holds."""
     known = say.table("lists.holds")
     return [
         (column.title or str(number), column.label or known.get(column.holds, say("lists.passed")))
@@ -40,12 +40,12 @@ def held(columns: Iterable[Column], say: Texts) -> Sequence[tuple[str, str]]:
 
 
 def sheets_in(form: FormData) -> Sequence[str]:
-    """The names of the sheets to read, one in each line of the field."""
+    """Return the worksheet names entered in the form, one per line."""
     return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
 
 
 def why_halted(sending: Sending, say: Texts) -> Sequence[str]:
-    """Why the rest of a list waits."""
+    """Return the translated reasons why an import paused before sending its remaining requests."""
     if sending.takes_whole_week:
         return [say("wishes.whole_week")]
     return [

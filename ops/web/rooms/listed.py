@@ -1,4 +1,4 @@
-"""A list of wishes, from its upload to the last answer."""
+"""The state of a request import, from upload through preview to results."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from ops.web.people import Person
 
 @dataclass(slots=True)
 class Listed:
-    """An uploaded list.
+    """An uploaded file of requests and the progress of its import.
 
-    trials     what each wish would get; None if there is no log here to tell
-    sending    set once the list is sent
-    trouble    why sending stopped
-    replaces   whether changed rows replace the rooms that their groups have; None if not decided yet
-    changed    the id of the only request that may be replaced, if the list is a change of that request
+    - `trials`: the dry-run result of each request; None if no local log is readable
+    - `sending`: set once sending has started
+    - `trouble`: the error that stopped the sending
+    - `replaces`: whether changed rows replace the rooms that their sections already have; None until the user decides
+    - `changed`: if the import edits a single request, the id of that request; no other request may be replaced
     """
 
     name: str
@@ -43,19 +43,19 @@ class Listed:
 
     @property
     def wishes(self) -> Sequence[Wish]:
-        """The wishes in the order of the file."""
+        """The requests in file order."""
         return self.found.wishes if self.trials is None else [trial.wish for trial in self.trials]
 
 
 def own_faculties(config: ClusterConfig, person: Person | None) -> dict[int, str]:
-    """The faculties that a person may ask for rooms for."""
+    """Return the names, by id, of the faculties for which the user may request rooms."""
     return {one.id: one.name for one in config.faculties if person and person.may_be(principals.program(one.id))}
 
 
 def trials_of(
     config: ClusterConfig, wishes: Sequence[Wish], term: str, *, replaces: bool = False, changed: str | None = None
 ) -> Sequence[Trial] | None:
-    """What each wish would get now; None if there is no readable log here."""
+    """Dry-run the requests against the current state in a child process. Return None if no local log is readable."""
     try:
         rehearse = partial(_rehearsal, config, wishes, term, replaces, changed)
         child = Child(place_of(logs_here(config)), rehearse, afresh=True)

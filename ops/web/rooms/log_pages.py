@@ -1,4 +1,4 @@
-"""/registro: the events of the log, the rooms after any event, and what the signatures prove."""
+"""/registro: the event list, the room map as of any event, and the result of verifying the log."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from projections.rooms.log_view import LogEvent
 PATH: Final = "/registro"
 DENIED: Final = "Denied"
 EVENTS: Final = 25
-"""Events on one page."""
+"""The number of events per page."""
 
 MOVES_HEADS: Final = (
     "request.program", "week.group", "rooms.hours", "request.faculty", "log.room_before", "log.room_now",
@@ -37,7 +37,7 @@ MOVES_HEADS: Final = (
 
 
 class Told(NamedTuple):
-    """An event as a sentence."""
+    """An event with its translated description and actor."""
 
     event: LogEvent
     what: str
@@ -45,11 +45,11 @@ class Told(NamedTuple):
 
 
 class Moment(NamedTuple):
-    """The rooms of a term after an event; None if there was no term yet.
+    """The room map as of an event. `term` is None if no term had been opened yet.
 
-    changed     the ids of the rooms that the event changed
-    changes     the same in words
-    has_moves   whether the event moved or took back rooms of requests
+    - `changed`: the ids of the rooms that the event changed
+    - `changes`: translated descriptions of those changes
+    - `has_moves`: whether the event is a correction that moved or released rooms
     """
 
     told: Told
@@ -62,7 +62,7 @@ class Moment(NamedTuple):
 
 
 def routes(follower: Follower, plans: Plans, proofs: Proofs) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the log page."""
 
     async def log(request: Request) -> Response:
         proofs.renew()
@@ -83,7 +83,7 @@ def routes(follower: Follower, plans: Plans, proofs: Proofs) -> Sequence[BaseRou
         )  # fmt: skip
 
     async def moves(request: Request) -> Response:
-        """The old and the new room of each request that a correction moved."""
+        """Download the old and new room of each request that a correction moved."""
         say = texts_in(request)
         seq = _event_number(request.query_params.get("evento", ""), follower.chronicle.seq, say)
         stories = [story for one in follower.log.moved(seq) if (story := follower.requests.story(one)) is not None]
@@ -112,7 +112,7 @@ def _event_number(text: str, last: int, say: Texts) -> int:
 
 
 def _address(asked: Mapping[str, str]) -> str:
-    """The beginning of addresses that keep the chosen filter."""
+    """Return a URL prefix that preserves the current filters, ready for more parameters."""
     kept = {name: asked[name] for name in ("tipo", "facultad") if asked.get(name)}
     return f"{PATH}?{urlencode(kept)}&" if kept else f"{PATH}?"
 
@@ -153,7 +153,7 @@ async def _moment(seq: int, follower: Follower, plans: Plans, say: Texts) -> Mom
 
 
 def _term_of(event: LogEvent, follower: Follower) -> str | None:
-    """The term of an event, or else the last one that was opened before it."""
+    """Return the term that an event belongs to, falling back to the last term opened before it."""
     story = None if event.request is None else follower.requests.story(event.request)
     if story is not None:
         return story.term

@@ -1,4 +1,4 @@
-"""The log's events in words."""
+"""Describe log events in the user's language."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ KINDS: Final = {
     "names": ("FacultyRegistered", "ProgramRegistered"),
     "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
 }
-"""The filters of the page, each with its types of events."""
+"""The event types that each filter of the log page selects."""
 
 
 def what(event: LogEvent, follower: Follower, say: Texts) -> str:
-    """An event as one sentence. For events of another application it has only their type."""
+    """Describe an event in one sentence. Events of other applications are described only by their type."""
     story = None if event.request is None else follower.requests.story(event.request)
     if story is not None:
         given = rooms_in_words(say, len(story.classrooms) + len(story.mobile), len(story.labs))
@@ -44,7 +44,7 @@ def what(event: LogEvent, follower: Follower, say: Texts) -> str:
 
 
 def who(actor: str, follower: Follower, say: Texts) -> str:
-    """Who caused an event: the name of a faculty or an operator, or the cluster itself."""
+    """Return the display name of an event's actor: a faculty, an operator or the cluster."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":
         return follower.chronicle.faculties[int(name)]

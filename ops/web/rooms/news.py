@@ -1,4 +1,4 @@
-"""News of the log for open pages."""
+"""Push live updates to open pages when new events are committed."""
 
 from __future__ import annotations
 
@@ -8,8 +8,11 @@ from ops.web.rooms.plan import Plans
 
 
 def publish(hub: Hub, plans: Plans, change: Change) -> None:
-    """Publish a change. `campus/TERM` has all rooms of a term, if a page shows it. `request/NUMBER` and `log/` only say
-    that there is something new."""
+    """Publish the live updates for a change of the read model.
+
+    `campus/TERM` carries the state of all rooms, and is sent only for terms that a page has requested. `request/NUMBER`
+    and `log/` only signal that something changed.
+    """
     for term in change.terms:
         if plans.is_shown(term):
             hub.publish(plans.news(term))

@@ -1,4 +1,4 @@
-"""The pages of the rooms application as a part of the web application."""
+"""Assemble the routes, navigation and background tasks of the rooms pages."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from ops.web.server import Entry, Part
 
 
 def part(config: ClusterConfig, directory: Path, follower: Follower) -> Part:
-    """The pages for the cluster in `directory`. The follower runs while they are served."""
+    """Build the rooms pages for the cluster in `directory`. The follower runs for as long as they are served."""
     plans, proofs, acts = Plans(follower, config), Proofs(config), Acts(config, follower)
     uploads: Uploads[Listed] = Uploads()
 
@@ -81,7 +81,7 @@ def part(config: ClusterConfig, directory: Path, follower: Follower) -> Part:
 
 
 def _freshness(follower: Follower) -> hub.Freshness:
-    """How current the follower is, in the form for all pages."""
+    """Convert the follower's status to the staleness indicator that all pages show."""
     known = follower.freshness()
     warnings = () if known.differ_at_seq is None else ("follower.differ",)
     if known.is_live:

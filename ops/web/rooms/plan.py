@@ -1,4 +1,4 @@
-"""The rooms of a term as the pages draw them: by building, each with its state and its owner."""
+"""The room map: a term's rooms grouped by building, each with its state and occupant."""
 
 from __future__ import annotations
 
@@ -23,23 +23,23 @@ from projections.rooms.hours import Hours, do_meet, weeks_in
 from projections.rooms.requests import Story
 
 MOBILE = "mobile"
-"""An additional state: a classroom that serves as a lab."""
+"""A display-only state for a classroom that serves as a lab."""
 
 THEN = "then"
-"""An additional state: a room that is taken at the hours that were asked about, but not all week."""
+"""A display-only state for a room that is occupied at the searched times, but not all week."""
 
 _LOOK: Final = tuple(map(RoomState._fields.index, ("state", "request", "mobile")))
 
 
 class Owner(NamedTuple):
-    """The request that has a room."""
+    """The program and faculty that occupy a room."""
 
     program: str
     faculty: str
 
 
 class Cell(NamedTuple):
-    """A room in a drawing."""
+    """One room on the map."""
 
     room: Room
     state: str
@@ -49,23 +49,23 @@ class Cell(NamedTuple):
 
     @property
     def shown_state(self) -> str:
-        """Its state, including MOBILE and THEN."""
+        """The state to display, which may also be MOBILE or THEN."""
         if self.state == SHARED and self.request is not None:
             return THEN
         return MOBILE if self.is_mobile and self.state == TAKEN else self.state
 
     @property
     def looks(self) -> str:
-        """The CSS classes of its shape."""
+        """The room's CSS classes."""
         return " ".join(("room", self.room.kind, self.state, *((MOBILE,) if self.is_mobile else ())))
 
 
 class Plan(NamedTuple):
-    """The rooms of a term.
+    """The room map of a term.
 
-    has_begun   the first request opens a term; until then the rooms are those of the configuration
-    is_over     the term is closed; the rooms are in their last state
-    hours       if given, the rooms have their state at these hours; one that is taken then but not all week is SHARED
+    - `has_begun`: whether the term has been opened; until then, the map shows the configured rooms
+    - `is_over`: whether the term is closed; the map then shows the final state
+    - `hours`: if set, states refer to these times, and a room that is occupied then but not all week is SHARED
     """
 
     term: str
@@ -75,17 +75,17 @@ class Plan(NamedTuple):
     hours: Hours = ()
 
     def counts(self) -> Mapping[str, int]:
-        """The number of rooms in each state, including MOBILE."""
+        """Count the rooms in each state, including MOBILE."""
         counts = Counter(cell.state for cell in self.cells)
         counts[MOBILE] = sum(cell.is_mobile for cell in self.cells)
         return counts
 
 
 class Plans:
-    """The plans of all terms, including the configured one before its first request."""
+    """Build room maps for any term, including configured terms that have not been opened yet."""
 
     def __init__(self, follower: Follower, config: ClusterConfig) -> None:
-        """Raises ConfigError."""
+        """Load the configured catalog. Raises ConfigError."""
         self._follower = follower
         self._configured = (config.term, *(config.terms or ()))
         self._catalog = configured_catalog(config)
@@ -93,18 +93,18 @@ class Plans:
 
     @property
     def usual(self) -> str:
-        """The term for addresses that name none: the configured one or, if it is closed, the newest open one."""
+        """The default term: the configured term or, if that is closed, the newest open term."""
         known, configured = self._follower.chronicle.terms, self._configured[0]
         if configured not in known or known[configured].closed_seq is None:
             return configured
         return next((name for name, term in reversed(known.items()) if term.closed_seq is None), configured)
 
     def terms(self) -> Sequence[str]:
-        """The names of all terms, the newest last."""
+        """Return the names of all terms, newest last."""
         return list(dict.fromkeys((*self._follower.chronicle.terms, *reversed(self._configured))))
 
     def plan(self, term: str, seq: int | None = None, hours: Hours = ()) -> Plan:
-        """The rooms of a term, now or after event `seq`, for the whole week or at some hours. Raises KeyError."""
+        """Return a term's room map, now or as of event `seq`, for all week or for `hours`. Raises KeyError."""
         if term not in self._follower.chronicle.terms and term not in self._configured:
             raise KeyError(term)
         self._shown.add(term)
@@ -115,7 +115,7 @@ class Plans:
         return Plan(term, cells, has_begun=False, hours=hours)
 
     def holders(self, plan: Plan) -> Mapping[str, Sequence[Story]]:
-        """The requests that have each taken room at the hours of the plan, in the order of the week."""
+        """Return the requests that occupy each room at the map's times, in weekly order."""
         if not plan.has_begun:
             return {}
         closed_seq, stories = self._follower.chronicle.terms[plan.term].closed_seq, self._follower.requests.story
@@ -126,17 +126,19 @@ class Plans:
         }
 
     def has_sample_rooms(self, term: str) -> bool:
-        """Whether the term still has the sample rooms, which an operator will want to replace."""
+        """Return whether the term still uses the sample rooms, so that pages can prompt an operator to replace them."""
         found = self._follower.chronicle.terms.get(term)
         return self._catalog.is_sample if found is None else found.closed_seq is None and found.catalog.is_sample
 
     def is_shown(self, term: str) -> bool:
-        """Whether a page has asked for this term."""
+        """Return whether any page has requested the map of this term."""
         return term in self._shown
 
     def news(self, term: str) -> Mapping[str, object]:
-        """All rooms of a term that has begun, in a few hundred bytes: neighbours that look alike are run-length
-        encoded. Raises KeyError."""
+        """Return a live update with the state of all rooms in an opened term. Raises KeyError.
+
+        Adjacent rooms that look the same are run-length encoded, which keeps the update to a few hundred bytes.
+        """
         rooms = self._rooms(term)
         runs = []
         for (state, request, is_mobile), alike in groupby(rooms, key=itemgetter(*_LOOK)):
@@ -146,7 +148,7 @@ class Plans:
         return {"about": f"campus/{term}", "runs": runs, "summary": summaries}
 
     def _rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
-        """The rooms after event `seq`, or else in their present or last state."""
+        """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
         closed_seq = self._follower.chronicle.terms[term].closed_seq
         rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours)
         return [one._replace(state=SHARED) if self._is_shared(one) else one for one in rooms] if hours else rooms
@@ -169,8 +171,11 @@ class Plans:
 
 
 class Drawn(NamedTuple):
-    """A room with its title in the reader's language: `B01-C01, salón, ocupada, Física, Ciencias, 40 puestos,
-    proyector`. The last part is also in `has`."""
+    """A room ready for rendering.
+
+    `title` is its translated tooltip, such as `B01-C01, salón, ocupada, Física, Ciencias, 40 puestos, proyector`. `has`
+    repeats the part about capacity and features.
+    """
 
     cell: Cell
     title: str
@@ -179,8 +184,10 @@ class Drawn(NamedTuple):
 
 
 class Search(NamedTuple):
-    """A search for rooms: by words in their title or building, by seats, by state (including MOBILE). `when` has the
-    hours as typed."""
+    """A room search: text in the title or building name, minimum capacity, and state (including MOBILE).
+
+    `when` holds the meeting times as typed.
+    """
 
     words: str = ""
     seats: int = 0
@@ -188,11 +195,11 @@ class Search(NamedTuple):
     when: str = ""
 
     def fits(self, cell: Cell, title: str) -> bool:
-        """Whether a room has the words and the seats."""
+        """Return whether a room matches the search text and the minimum capacity."""
         return cell.room.seats >= self.seats and plain(self.words) in plain(f"{title}, {cell.room.building}")
 
     def wants(self, cell: Cell) -> bool:
-        """Whether a room is in the wanted state."""
+        """Return whether a room matches the state filter."""
         return self.state in ("", cell.state, MOBILE if cell.is_mobile else "")
 
 
@@ -200,7 +207,7 @@ EVERY_ROOM: Final = Search()
 
 
 class Building(NamedTuple):
-    """A building with its rooms, and those that the search finds."""
+    """A building on the map. `fitting` lists the rooms that match the search's text and capacity."""
 
     name: str
     rooms: Sequence[Drawn]
@@ -208,13 +215,15 @@ class Building(NamedTuple):
 
     @property
     def free(self) -> int:
-        """The number of free rooms that the search finds."""
+        """The number of free rooms that match the search."""
         return sum(cell.state == FREE for cell in self.fitting)
 
 
 def drawn(plan: Plan, say: Texts, search: Search = EVERY_ROOM) -> Sequence[Building]:
-    """The buildings for the macro `drawing` in rooms/macros.html. The script of the page searches in the same way
-    during typing."""
+    """Group a map's rooms by building for the `drawing` macro in rooms/macros.html, and apply the search.
+
+    campus.js applies the same search rules while the user types.
+    """
     buildings = []
     for name, cells in groupby(plan.cells, key=lambda cell: cell.room.building):
         rooms, fitting = [], []
@@ -228,7 +237,7 @@ def drawn(plan: Plan, say: Texts, search: Search = EVERY_ROOM) -> Sequence[Build
 
 
 def _title(cell: Cell, say: Texts) -> tuple[str, str]:
-    """The title of a room, and the part of it about seats and equipment."""
+    """Return a room's tooltip, and the part of it that describes capacity and features."""
     kept = [say("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
     has = ", ".join((say("reason.seats", count=cell.room.seats), *cell.room.labels, *kept))
     looks = say.table("rooms.kinds")[cell.room.kind], say.table("rooms.states")[cell.shown_state]
@@ -236,7 +245,7 @@ def _title(cell: Cell, say: Texts) -> tuple[str, str]:
 
 
 def summary(plan: Plan, say: Texts) -> Markup:
-    """A sentence on the free rooms, with the hours if there are any."""
+    """Return the headline that counts the free rooms, mentioning the searched times if there are any."""
     counts = Counter((one.state, one.room.kind) for one in plan.cells)
     if not plan.hours:
         return _left(counts, say)
@@ -246,7 +255,7 @@ def summary(plan: Plan, say: Texts) -> Markup:
 
 
 def _left(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
-    """The same from the number of rooms by state and kind."""
+    """Build the headline from room counts keyed by state and kind."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
     held = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
     rooms = rooms_in_words(say, classrooms, labs, is_whole=classrooms + labs > 1)

@@ -1,4 +1,4 @@
-"""What signatures prove about the logs on this machine. Each log is checked by a process with `aulario log verify`."""
+"""Verify the local logs and their signatures in the background, by running `aulario log verify` on each."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from ops.terminal.exits import INTEGRITY, OK
 
 AGAIN_AFTER_S: Final = 600.0
-"""A proof that is older is renewed when a page shows it."""
+"""A result older than this is refreshed when a page shows it."""
 
 WITHIN_S: Final = 600.0
-"""The time limit of a proof."""
+"""The time limit for verifying one log."""
 
 SIGNED: Final = "signed"
 UNSIGNED: Final = "unsigned"
@@ -31,10 +31,10 @@ _WORST_FIRST: Final = (DAMAGED, ALTERED, UNSHOWN, UNSIGNED, SIGNED)
 
 
 class Proof(NamedTuple):
-    """The result for one server's log, found at `at_us`.
+    """The result of verifying one server's log at time `at_us`.
 
-    The `verdict` is one of: unchanged up to `signed_seq`; not signed; unknown; altered between `first_seq` and
-    `last_seq` (0 if the place is not known); damaged.
+    `verdict` is SIGNED (unchanged up to `signed_seq`), UNSIGNED, UNSHOWN (could not be determined), ALTERED (between
+    `first_seq` and `last_seq`, which are 0 if the location is unknown) or DAMAGED.
     """
 
     server: str
@@ -47,7 +47,7 @@ class Proof(NamedTuple):
 
 
 class Proofs:
-    """The newest proofs. For use in the thread of the event loop only."""
+    """Run log verifications and cache the latest results. Use it only from the event loop's thread."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self._servers = config.servers
@@ -57,26 +57,26 @@ class Proofs:
         self._proving: asyncio.Task[None] | None = None
 
     def start(self, on_proof: Callable[[], None]) -> None:
-        """Accept proofs from now on. `on_proof` is called after each one."""
+        """Set the callback that is called after each verification."""
         self._on_proof = on_proof
 
     async def stop(self) -> None:
-        """Cancel a proof that is under way."""
+        """Cancel the running verification, if any."""
         if self._proving is not None:
             self._proving.cancel()
             await asyncio.wait([self._proving])
 
     @property
     def is_proving(self) -> bool:
-        """Whether a proof is under way."""
+        """Whether a verification is running."""
         return self._proving is not None and not self._proving.done()
 
     def worst(self) -> Proof | None:
-        """The worst result of all logs; None before the first one."""
+        """Return the worst result across all logs, or None if there is no result yet."""
         return min(self._proofs, key=lambda proof: _WORST_FIRST.index(proof.verdict), default=None)
 
     def renew(self, *, now: bool = False) -> None:
-        """Begin a proof if the last one is old or `now` is set, unless one is under way."""
+        """Start a verification if the last result is stale or `now` is set, unless one is already running."""
         if not self.is_proving and (now or time.monotonic() - self._proven_s > AGAIN_AFTER_S):
             self._proving = asyncio.create_task(self._prove())
 
@@ -99,7 +99,7 @@ async def _proof_of(server: ServerConfig) -> Proof:
 
 
 async def _verified(data_dir: Path) -> tuple[dict[str, Any], int]:
-    """The output of the command, empty if it could not read the log, and its exit status."""
+    """Run `aulario log verify` and return its JSON output (empty if the log is unreadable) and exit status."""
     root = str(Path(ops.__file__).resolve().parents[1])
     process = await asyncio.create_subprocess_exec(
         sys.executable, "-P", "-m", "ops.cli", "log", "verify", str(data_dir), "-o", "json",

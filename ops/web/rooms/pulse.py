@@ -1,4 +1,4 @@
-"""The status of the cluster's processes."""
+"""Cache the status of the cluster's processes for the system page."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ EVERY_S: Final = 1.0
 
 
 class Pulse:
-    """Asks all processes at most once a second, and only if a page needs it. For use in the thread of the event loop
-    only."""
+    """Poll all processes on demand, at most once per second. Use it only from the event loop's thread."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
@@ -25,7 +24,7 @@ class Pulse:
         self._seen_us: dict[str, int] = {}
 
     async def observed(self) -> Observed:
-        """Their answers, at most a second old."""
+        """Return the status of all processes, refreshing it if it is more than a second old."""
         async with self._asking:
             if time.monotonic() - self._asked_s >= EVERY_S:
                 self._answers = await asyncio.to_thread(observe, self._config)
@@ -35,7 +34,11 @@ class Pulse:
 
 
 class Observed(NamedTuple):
-    """`answers` is an object of `ops.cluster.observe`. `seen_us` has the last answer of each process, by its label."""
+    """The status of the cluster's processes.
+
+    `answers` is the result of `ops.cluster.observe`. `seen_us` maps each process label to the time of its last
+    response.
+    """
 
     answers: Mapping[str, Any]
     seen_us: Mapping[str, int]

@@ -1,4 +1,4 @@
-"""The page of a list of sections: hours as written and as understood, and the rooms of each section."""
+"""The import page for course sections: each section's meeting times, as written and as parsed, and its rooms."""
 
 from __future__ import annotations
 
@@ -34,8 +34,11 @@ from projections.rooms.fit import ANY
 
 
 class SectionRow(NamedTuple):
-    """`gets` is None if the section gets nothing, or nothing yet; `why` has the reason. `instead` has the rooms it
-    wished for."""
+    """A table row for one section.
+
+    `gets` lists its rooms, and is None if it has none or is still pending; `why` explains a refusal. `instead` lists
+    the preferred rooms if it got none of them, and is empty if it got one.
+    """
 
     line: int
     program: str
@@ -51,7 +54,7 @@ class SectionRow(NamedTuple):
 
 
 def left_out_row(row: LeftOut, say: Texts) -> SectionRow:
-    """A row that is unclear, with a sentence about it."""
+    """Build the table row for an input row that could not be parsed, with the reason."""
     sentences = told([remark._replace(lines=(), sheet=None) for remark in row.why], say)
     why = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
     return SectionRow(row.row.line, row.program, row.group, row.seats, row.typed, None, why=why)
@@ -67,7 +70,7 @@ def section_row(
     is_known: bool,
     request: int | None,
 ) -> SectionRow:
-    """A row with its result. `rooms` has all rooms of the term: other labels are not former rooms."""
+    """Build the table row for a section. `rooms` holds all room ids, to tell preferred rooms from other labels."""
     fit = wish.fit or ANY
     gets = why = instead = None
     if result is not None and result.status == ACCEPTED:
@@ -86,7 +89,7 @@ def section_row(
 
 
 def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
-    """The rows by result, those that need attention first: without rooms, without an answer, with rooms."""
+    """Group rows by result, most urgent first: refused, pending, allocated."""
     parts: dict[str, list[SectionRow]] = {"nothing": [], "open": [], "given": []}
     for row in rows:
         parts["nothing" if row.why else "given" if row.gets else "open"].append(row)
@@ -94,19 +97,19 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
 
 
 def former_in_words(former: Sequence[Former], say: Texts) -> str:
-    """The present rooms of a group, which its changed row may replace."""
+    """Describe the rooms and times that a section has now, which its changed row may replace."""
     return "; ".join(f"{shortened(tuple(one.rooms), TO)} {unbroken(hours_in_words(one.hours, say))}" for one in former)
 
 
 def titles(columns: Sequence[Column], *holds: str) -> str:
-    """The titles of the columns that hold any of this."""
+    """Return the titles of the columns that hold any of the given fields, separated by commas."""
     return ", ".join(column.title for column in columns if column.holds in holds and column.title)
 
 
 def section_page(
     request: Request, listed: Listed, config: ClusterConfig, follower: Follower, plans: Plans
 ) -> Response:
-    """The preview of a list with hours, and later its results."""
+    """Render the preview of an import with meeting times, or its results once sending has started."""
     say, found, sending = texts_in(request), listed.found, listed.sending
     rooms = {cell.room.id for cell in plans.plan(listed.term).cells}
     own = own_faculties(config, person_of(request))

@@ -1,4 +1,4 @@
-"""/reparto: the rooms of each faculty in a term, and how much of their time is used."""
+"""/reparto: the number of rooms per faculty in a term, and room utilization."""
 
 from __future__ import annotations
 
@@ -26,19 +26,19 @@ from projections.rooms.use import Stay, Uses
 
 PATH: Final = "/reparto"
 KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)
-"""Classrooms that serve as labs, and rooms that a faculty has by the hour, are counted separately."""
+"""The columns of the faculty table. Mobile labs and rooms allocated by the hour are counted separately."""
 
 BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
-"""How the use of rooms can be grouped, by its name in addresses."""
+"""The ways to group utilization, keyed by their value in the URL."""
 
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
 
 
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the utilization page and its downloads."""
 
     def uses(plan: Plan, typed: Typed) -> Uses | None:
-        """None before the first request of the term."""
+        """Return the utilization query for the term, or None if it has not been opened yet."""
         return Uses(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
 
     async def shares(request: Request) -> Response:
@@ -67,7 +67,7 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
 
 
 def _when(request: Request) -> Typed:
-    """The hours at which rooms could be used."""
+    """Parse the opening hours against which utilization is measured, defaulting to working hours."""
     say = texts_in(request)
     return hours_typed(request.query_params.get("cuando", "").strip() or say("shares.working"), say)
 
@@ -77,7 +77,7 @@ def _heads(say: Texts) -> Sequence[str]:
 
 
 def _shares(uses: Uses) -> Sequence[Sequence[str | int]]:
-    """The number of rooms of each faculty, in all and by kind, in descending order."""
+    """Count each faculty's rooms, in total and by kind, with the largest total first."""
     had = {(one.faculty, one.room.id, _kind(one)) for one in uses.stays if one.faculty is not None}
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
     for faculty, _, kind in had:

@@ -1,4 +1,4 @@
-"""/sistema: the active server, since when it serves, and how many copies of the log there are."""
+"""/sistema: the status of each process, including the active server and the number of log copies."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ from ops.web.texts import Texts, moment
 
 
 class Row(NamedTuple):
-    """A process, or several faculties in the same state. Unknown values are None. Only a server `has_log`."""
+    """A table row for one process, or for several faculties in the same state.
+
+    Unknown values are None. `has_log` is true only for servers.
+    """
 
     name: str
     is_alive: bool
@@ -32,7 +35,7 @@ class Row(NamedTuple):
 
 
 def routes(follower: Follower, pulse: Pulse) -> Sequence[BaseRoute]:
-    """The page of this module."""
+    """Return the route of the system page."""
 
     async def system(request: Request) -> Response:
         observed, say = await pulse.observed(), texts_in(request)
@@ -46,7 +49,7 @@ def routes(follower: Follower, pulse: Pulse) -> Sequence[BaseRoute]:
 
 
 def _summary(servers: Sequence[Mapping[str, Any]], follower: Follower, say: Texts) -> Markup:
-    """A sentence on the active server, and how many copies a confirmation has."""
+    """Return the headline that names the active server and the number of copies of each confirmation."""
     active = [server for server in servers if server["active"]]
     if len(active) != 1:
         return say.html("system.nobody")
@@ -77,7 +80,7 @@ def _rows(observed: Observed, say: Texts) -> Iterator[Row]:
 
 
 def _faculties(faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Texts) -> Iterator[Row]:
-    """One row for all faculties that follow the same server, and one for each that does not answer."""
+    """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
 
     def followed(one: Mapping[str, Any]) -> tuple[str, int]:
         return one["follows"] or "", one["epoch"] or 0

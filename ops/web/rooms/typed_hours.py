@@ -1,4 +1,4 @@
-"""Hours that are typed on a page."""
+"""Parse meeting times entered in a form field."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from projections.rooms.hours import Hours
 
 
 class Typed(NamedTuple):
-    """`hours` is empty if nothing was typed, or if it is unclear: then `problem` has a sentence."""
+    """The parsed content of a time field.
+
+    `hours` is empty for empty or invalid input; `problem` describes the latter.
+    """
 
     text: str
     hours: Hours = ()
@@ -19,7 +22,7 @@ class Typed(NamedTuple):
 
 
 def hours_typed(text: str, say: Texts) -> Typed:
-    """Read typed hours."""
+    """Parse free-text meeting times, returning a translated error in `problem` if they are invalid."""
     text = text.strip()
     if not text:
         return Typed("")

@@ -1,4 +1,4 @@
-"""Data between one page and the next that is too long for an address: uploaded lists, and chosen rooms."""
+"""In-memory storage for form data that is too large for a URL: uploaded files and room selections."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ from collections import OrderedDict
 from typing import Final, Generic, TypeVar
 
 UPLOADS_MAX: Final = 50
-"""When there are more, the oldest is dropped, and its file must be uploaded again."""
+"""Beyond this number the oldest entry is evicted, and its file must be uploaded again."""
 
 Upload = TypeVar("Upload")
 
 
 class Uploads(Generic[Upload]):
-    """Uploads by a random key, which is a part of the address of their page."""
+    """A bounded store of uploads, keyed by a random token that appears in the URL of the next page."""
 
     def __init__(self) -> None:
         self._kept: OrderedDict[str, Upload] = OrderedDict()
 
     def keep(self, upload: Upload) -> str:
-        """Store an upload. Gives its key."""
+        """Store an upload and return its key."""
         key = secrets.token_urlsafe(12)
         self._kept[key] = upload
         if len(self._kept) > UPLOADS_MAX:
@@ -27,5 +27,5 @@ class Uploads(Generic[Upload]):
         return key
 
     def get(self, key: str) -> Upload | None:
-        """The upload with this key; None if it was dropped."""
+        """Return the upload with this key, or None if it is unknown or was evicted."""
         return self._kept.get(key)

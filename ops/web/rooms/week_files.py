@@ -1,4 +1,4 @@
-"""/aulas/semana.ics, .xlsx and .csv: the week of a room, a program or a building as a file."""
+"""/aulas/semana.ics, .xlsx and .csv: download the weekly timetable of a room, program or building."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ HEADS = (
 
 
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the timetable downloads."""
 
     def asked(request: Request) -> tuple[str, Sequence[Meeting]]:
-        """The name in an address, or else that of the term, and its meetings."""
+        """Return the file name and the meetings for the room, program, building or whole term in the query string."""
         plan, wanted = asked_plan(request, plans), {one: request.query_params.get(one) or None for one in ABOUT}
         meetings = week_of(
             follower.chronicle, plan.term, room=wanted[ROOM], building=wanted[BUILDING], program=wanted[PROGRAM]

@@ -1,4 +1,4 @@
-"""The grid of a week: columns for days, or for the rooms of a building on one day, with hours from top to bottom."""
+"""Lay out a timetable grid. Time runs downward; the columns are days, or a building's rooms on one day."""
 
 from __future__ import annotations
 
@@ -9,15 +9,17 @@ from ops.rooms.hours_words import times_in_words, weeks_in_words
 from projections.rooms.week import Meeting, Opening
 
 USUAL: Final = Opening(8 * 60, 18 * 60, 5)
-"""These hours are always drawn, so that a free room can be asked for."""
+"""The grid always covers these hours and days, so that users can request an empty room from it."""
 
 ASKED_MINUTES: Final = 60
-"""The shortest free time with a link to ask for the room."""
+"""The shortest free period that gets a link for requesting the room."""
 
 
 class Block(NamedTuple):
-    """A block from `start` to `end`, in minutes since midnight: a meeting, overlapping meetings side by side in
-    `lanes`, or free time."""
+    """A section of a column from `start` to `end`, in minutes since midnight.
+
+    It is a meeting, a free period, or several overlapping meetings side by side in `lanes`.
+    """
 
     start: int
     end: int
@@ -26,28 +28,31 @@ class Block(NamedTuple):
 
     @property
     def lasts(self) -> str:
-        """The CSS classes for its length."""
+        """The CSS classes that set the block's height."""
         return lasting(self.end - self.start)
 
     @property
     def times(self) -> str:
-        """Its beginning and end as text."""
+        """The start and end time, formatted."""
         return times_in_words(self.start, self.end)
 
     @property
     def weeks(self) -> str:
-        """The weeks of the meeting, if it does not take place in all."""
+        """The meeting's weeks, formatted; empty if it takes place every week."""
         return weeks_in_words(self.meeting.weeks) if self.meeting else ""
 
     @property
     def is_long(self) -> bool:
-        """Whether it is long enough for a link to ask for the room."""
+        """Whether the block is long enough to get a link for requesting the room."""
         return self.end - self.start >= ASKED_MINUTES
 
 
 class Column(NamedTuple):
-    """A day, or a room on one day. `ask` is the address for requests, without the times; None if the room is not
-    available. `link` leads to the page of the day or room."""
+    """A grid column: one day, or one room on one day.
+
+    `ask` is the URL of the request form without the times, or None if the room cannot be requested. `link` is the URL
+    of the day's or room's page.
+    """
 
     title: str
     blocks: Sequence[Block]
@@ -56,24 +61,26 @@ class Column(NamedTuple):
 
     @property
     def is_empty(self) -> bool:
-        """Whether it has no meeting."""
+        """Whether the column has no meetings."""
         return len(self.blocks) == 1 and self.blocks[0].meeting is None
 
 
 def lasting(minutes: int) -> str:
-    """The CSS classes for a length: `h1 m50`. Pages allow no inline styles."""
+    """Return the CSS classes for a duration, such as `h1 m50`. The content security policy forbids inline styles."""
     return f"h{minutes // 60} m{minutes % 60}"
 
 
 def hours_drawn(opening: Opening | None) -> Opening:
-    """The hours to draw, beginning at a full hour."""
+    """Return the range that the grid covers: at least USUAL, and starting on a full hour."""
     first, last, days = opening or USUAL
     return Opening(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
 
 def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Block]:
-    """The blocks of a column from `start` to `end`. The meetings are in order; one for the whole week fills the
-    column."""
+    """Yield the blocks of a column from `start` to `end`.
+
+    `meetings` must be sorted; an all-week one fills the column.
+    """
     at = start
     for together in _coinciding(meetings):
         first, last = max(together[0].start, start), min(max(one.end for one in together), end)
@@ -89,7 +96,7 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Blo
 
 
 def _coinciding(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
-    """The meetings in groups that overlap."""
+    """Split sorted meetings into groups that overlap."""
     together: list[Meeting] = []
     for one in meetings:
         if together and one.start >= max(other.end for other in together):

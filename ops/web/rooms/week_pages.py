@@ -1,4 +1,4 @@
-"""/aulas/semana: the week of a room or a program, the rooms of a building on one day, and door sheets."""
+"""/aulas/semana: the weekly timetable of a room or program, a building's rooms on one day, and printable door signs."""
 
 from __future__ import annotations
 
@@ -31,18 +31,18 @@ from projections.rooms.week import Meeting, Opening, opening_of, programs_in, we
 
 PATH: Final = "/aulas/semana"
 ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"
-"""The parameters of an address that name a room, a program or a building."""
+"""The query parameters that select a room, a program or a building."""
 
 NEAR: Final = 20
-"""The number of suggestions for a name that is not found."""
+"""The maximum number of suggestions when a name is not found."""
 
 
 class Sheet(NamedTuple):
-    """The week of a room or a program.
+    """The weekly timetable of a room or program.
 
-    cell       the room; None for a program
-    groups     how many have the room by the hour, for `minutes` in all
-    all_week   who has the room all week, or the rooms that the program has all week
+    - `cell`: the room; None for a program
+    - `groups`, `minutes`: the number of requests with meeting times, and the minutes per week that they occupy
+    - `all_week`: the program that has the room all week, or the rooms that the program has all week
     """
 
     name: str
@@ -55,16 +55,16 @@ class Sheet(NamedTuple):
 
     @property
     def time(self) -> str:
-        """The minutes as hours and minutes."""
+        """`minutes`, formatted as hours and minutes."""
         return duration_in_words(self.minutes)
 
 
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the route of the timetable page."""
     past = follower.chronicle
 
     def found(request: Request, plan: Plan, typed: str) -> Response:
-        """The week with this name, or else suggestions that contain it."""
+        """Redirect to the timetable with this name, or suggest names that contain it."""
         rooms = [cell.room for cell in plan.cells]
         names = {
             ROOM: [room.id for room in rooms],
@@ -152,7 +152,7 @@ def _room_then(
 
 
 def _asking(plan: Plan, cell: Cell, day: int, say: Texts) -> str | None:
-    """The address for a request for a room on a day (ops.web.rooms.ask_pages), without the times."""
+    """Return the URL of the request form (`ops.web.rooms.ask_pages`) for a room and day, with the times left open."""
     if plan.is_over or cell.state == CLOSED:
         return None
     kind, when = "laboratorios" if cell.room.kind == LAB else "salones", say.table("short_days")[DAYS[day]]

@@ -1,4 +1,4 @@
-"""/pedir/lista: upload a list of wishes, see what each would get, send the list, and see the results."""
+"""/pedir/lista: upload a file of requests, preview the results, send the requests and show their progress."""
 
 from __future__ import annotations
 
@@ -52,8 +52,10 @@ PATH: Final = "/pedir/lista"
 
 
 class Row(NamedTuple):
-    """A wish with the rooms it gets, or `why` it gets none. If it `is_known`, it was sent before as number
-    `request`."""
+    """A table row for one imported request.
+
+    `gets` lists its rooms, or `why` explains its refusal. If `is_known`, it was already sent as number `request`.
+    """
 
     wish: Wish
     faculty: str
@@ -68,7 +70,7 @@ class Row(NamedTuple):
 def routes(
     config: ClusterConfig, directory: Path, follower: Follower, plans: Plans, uploads: Uploads[Listed]
 ) -> Sequence[BaseRoute]:
-    """The pages of this module."""
+    """Return the routes of the import pages."""
     faculties = {one.id: one.name for one in config.faculties}
 
     async def form(request: Request, status: int = 200, **more: object) -> Response:
@@ -80,7 +82,7 @@ def routes(
         return page(request, "rooms/wishes.html", status, faculties=own, terms=plans.terms(), **shown)
 
     async def look(request: Request) -> Response:
-        """Read an uploaded list, find out what each wish would get, and lead to the preview."""
+        """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         given, say = await form_of(request), texts_in(request)
         file, term, faculty = given.get("archivo"), str(given.get("periodo", "")), str(given.get("facultad", ""))
         term = term if term in plans.terms() else plans.usual
@@ -123,7 +125,7 @@ def routes(
         )  # fmt: skip
 
     async def send(request: Request) -> Response:
-        """Begin to send the list, once. The page shows the progress; sending goes on without it."""
+        """Start sending the requests, unless already started. Sending continues even if the user leaves the page."""
         listed, person = uploads.get(request.path_params["key"]), person_of(request)
         if listed is None or listed.found.problems:
             raise HTTPException(404, texts_in(request)("lists.gone"))
@@ -161,7 +163,7 @@ def routes(
 
 
 def _day(text: str) -> date | None:
-    """The date in a field; None if it is empty."""
+    """Parse an ISO date, returning None if it is empty or invalid."""
     try:
         return date.fromisoformat(text)
     except ValueError:
@@ -169,12 +171,12 @@ def _day(text: str) -> date | None:
 
 
 def _speaker(person: Person, faculty_id: int) -> Principal:
-    """The principal for which a person releases rooms of a faculty."""
+    """Return the principal as which the user releases a faculty's rooms."""
     return operator_of(person) or principals.faculty(faculty_id)
 
 
 def _send(listed: Listed, sending: Sending, before: Callable[[], None]) -> None:
-    """Send the list. Runs in a thread of its own."""
+    """Call `before`, then send the requests, recording any error. Runs in its own thread."""
     try:
         before()
         sending.send(stops_on_signals=False)
@@ -183,7 +185,7 @@ def _send(listed: Listed, sending: Sending, before: Callable[[], None]) -> None:
 
 
 def _rows(listed: Listed, faculties: dict[int, str], follower: Follower, say: Texts) -> Sequence[Row]:
-    """The wishes with their results, or expected results."""
+    """Build the table rows, with dry-run results before sending and actual results afterwards."""
     trials: Sequence[Trial | None] = listed.trials or [None] * len(listed.wishes)
     results = listed.sending.results if listed.sending else {}
     rows = []

@@ -1,5 +1,5 @@
-// Asking for rooms. Another term has other rooms: choosing it loads the form again with the typed values. Typed hours and
-// weeks are shown as understood.
+// The request form. Selecting a term reloads the form with its current values, because terms have different rooms.
+// Meeting times and weeks are shown as the server parses them.
 
 import { fetched } from "/static/live.js";
 

@@ -1,4 +1,4 @@
-// The drawing of all rooms: keeps it up to date, finds rooms while somebody types, and shows the chosen one beside it.
+// The room map: applies live updates, filters rooms as the user types, and shows the selected room in a side panel.
 
 import { fetched, on } from "/static/live.js";
 
@@ -12,11 +12,11 @@ const plain = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCas
 const cells = () => [...plan.querySelectorAll("a.room")];
 const chosen = () => plan.querySelector("[aria-current]");
 
-// --- what is new
+// --- Live updates
 
 on("campus", (change) => {
   if (change.about !== plan.dataset.live) return true;
-  if (!("hasBegun" in plan.dataset)) return false; // these may be other rooms
+  if (!("hasBegun" in plan.dataset)) return false; // the term may have opened with different rooms
   const all = cells();
   let at = 0;
   let isChosenNew = false;
@@ -31,7 +31,7 @@ on("campus", (change) => {
   return true;
 });
 
-/** Give a room its state. True if that is the chosen room, and it was different. */
+/** Update a room's state. Return true if it is the selected room and its state changed. */
 function draw(cell, state, isMobile, owner) {
   const kind = cell.classList.contains("lab") ? "lab" : "classroom";
   const looks = ["room", kind, state, isMobile ? "mobile" : ""].join(" ").trim();
@@ -44,7 +44,7 @@ function draw(cell, state, isMobile, owner) {
   return cell === chosen();
 }
 
-/** How many of the rooms that fit are in each state, and free in each building. */
+/** Update the number of matching rooms in each state, and of free ones in each building. */
 function count(fitting) {
   for (const key of filter.querySelectorAll("[data-state]")) {
     const alike = fitting.filter((cell) => cell.classList.contains(key.dataset.state));
@@ -57,7 +57,7 @@ function count(fitting) {
   }
 }
 
-// --- what is looked for
+// --- Search
 
 function find() {
   const wanted = plain(filter.elements.q.value.trim());
@@ -80,10 +80,10 @@ const isSearching = () => Boolean(filter.elements.q.value.trim() || Number(filte
 
 let pause;
 
-/** Count in the headline what the search leaves, once nobody types any more. */
+/** Refresh the headline for the current search once the user stops typing. */
 function showSummary() {
   clearTimeout(pause);
-  pause = setTimeout(() => show("summary").catch(() => {}), TYPING_MS); // the top line says if nobody answers
+  pause = setTimeout(() => show("summary").catch(() => {}), TYPING_MS); // the top bar reports connection errors
 }
 
 function keepAddress(values) {
@@ -122,7 +122,7 @@ filter.addEventListener("click", (event) => {
   find();
 });
 
-// --- the chosen room; all rooms are one stop of the Tab key, and arrows go from one to the next
+// --- Selection. The map is a single tab stop, and the arrow keys move between rooms.
 
 function choose(cell) {
   mark(cell);
@@ -147,7 +147,7 @@ function stop(cell) {
   cell.tabIndex = 0;
 }
 
-/** Put what the server has at this address now into these elements. */
+/** Fetch the current URL and replace the content of the elements with these ids. */
 async function show(...ids) {
   const address = location.href;
   const answer = await fetched(address);
@@ -169,7 +169,7 @@ plan.addEventListener("click", (event) => {
 
 plan.addEventListener("keydown", (event) => {
   const cell = event.target.closest("a.room");
-  const isBrowsers = event.altKey || event.ctrlKey || event.metaKey; // Alt and an arrow lead to another page
+  const isBrowsers = event.altKey || event.ctrlKey || event.metaKey; // leave shortcuts such as Alt+Left alone
   const next = cell && !isBrowsers && neighbour(cell, event.key);
   if (!next) return;
   event.preventDefault();

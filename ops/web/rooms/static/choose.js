@@ -1,5 +1,5 @@
-// Choosing rooms in the drawing or in a list: says which are chosen, which is too small and how many groups have hours
-// there, and chooses a whole building at once.
+// Room selection on the map or in a list: shows the selection, capacity warnings and the number of affected sections,
+// and selects whole buildings.
 
 const form = document.querySelector("main form");
 const line = document.getElementById("chosen");

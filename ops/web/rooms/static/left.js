@@ -1,10 +1,10 @@
-// How long a proposal still waits: in minutes, in the last one in seconds, and read aloud only when that begins.
+// Counts down to a proposal's deadline in minutes, then in seconds. Screen readers announce only the last minute's start.
 
 const endMs = performance.now() + 1000 * Number(document.getElementById("left").dataset.seconds);
 
 function tell() {
   const line = document.getElementById("left");
-  if (!line) return; // somebody has answered
+  if (!line) return; // the proposal has been answered
   const words = JSON.parse(line.dataset.words);
   const seconds = Math.ceil((endMs - performance.now()) / 1000);
   const key = seconds <= 0 ? "over" : seconds <= 60 ? "seconds" : "minutes";

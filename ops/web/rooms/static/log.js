@@ -1,4 +1,4 @@
-// The slider over all events: shows the rooms as they were while somebody moves it.
+// The event slider: shows the room map as of the selected event while the user drags it.
 
 import { fetched } from "/static/live.js";
 
@@ -14,7 +14,7 @@ function addressOf(seq) {
   return url;
 }
 
-/** Fetch what stands at the slider, one after the other; places that it has left meanwhile are passed over. */
+/** Fetch the map for the slider's position, one request at a time, skipping positions passed in the meantime. */
 async function show() {
   if (isShowing) return;
   isShowing = true;
@@ -31,7 +31,7 @@ async function show() {
   isShowing = false;
 }
 
-/** The newest event moves on, and with it a slider that stands there. */
+/** Update the slider's range and position after the page content has changed. */
 function follow() {
   slider.max = shown().last;
   if (!isShowing) slider.value = shown().seq;

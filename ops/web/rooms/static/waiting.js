@@ -1,5 +1,5 @@
-// Asks again by itself for what is not known yet: the same transaction id gives the one result there is. Whoever goes
-// back from that does not come here.
+// Resubmits a request until its result is known; the transaction id makes this idempotent. The result page replaces
+// this one in the browser history.
 
 import { fetched } from "/static/live.js";
 
@@ -8,11 +8,11 @@ const form = document.getElementById("again");
 
 async function ask() {
   try {
-    if (!(await fetched(location.href))) return; // he must sign in, and comes back
+    if (!(await fetched(location.href))) return; // redirected to the login page, which returns here
     const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
     if (answer.ok && new URL(answer.url).pathname !== location.pathname) return location.replace(answer.url);
   } catch {
-    // nobody answers: again after the rest
+    // the server is unreachable; retry after the delay
   }
   setTimeout(ask, REST_MS);
 }
