@@ -22,37 +22,37 @@ class Lack(NamedTuple):
     reason: str
 
 
-_HOLDS: Final = Lack(BUSY, "too many proposals wait for their answer; ask again when some have ended")
+_HOLDS: Final = Lack(BUSY, "too many proposals are waiting for an answer; try again later")
 NOT_EXPIRED_YET: Final = Lack(
-    BUSY, "rooms that would do are still held by proposals whose time is over; ask again when they have ended"
+    BUSY, "suitable rooms may still be held by proposals that have just expired; try again shortly"
 )
 _IN_TERM: Final = Lack(
     LIMIT_REACHED,
-    "no further transaction of this program or faculty fits the term (semester): a registrar can close it, "
-    "and others are not concerned",
+    "transaction quota for this term (semester) reached by this program or faculty; others are unaffected. "
+    "A registrar can close the term",
 )
 _TRANSACTIONS: Final = Lack(
     LIMIT_REACHED,
-    "no further transaction of this program or faculty can be remembered: a registrar can close terms that are over",
+    "total transaction quota reached by this program or faculty; a registrar can close terms that are over",
 )
 _OPEN_TERMS: Final = Lack(
     LIMIT_REACHED,
-    "this program or faculty can open no further term (semester): use an open one, "
-    "or a registrar can close terms that are over",
+    "quota of open terms reached by this program or faculty; use an open term (semester), "
+    "or ask a registrar to close terms that are over",
 )
 _TERMS_EVER: Final = Lack(
-    LIMIT_REACHED, "this program or faculty can never open a further term (semester): use one that is open"
+    LIMIT_REACHED, "lifetime quota of terms reached by this program or faculty; use an open term (semester)"
 )
 _CATALOGS: Final = Lack(
-    LIMIT_REACHED, f"{CATALOGS_MAX} catalogs of rooms have been used: the operator can configure one of those"
+    LIMIT_REACHED, f"limit of {CATALOGS_MAX} room catalogs reached; an operator can configure a previously used one"
 )
 _LISTS: Final = Lack(
     LIMIT_REACHED,
-    "no further term or list of rooms can be remembered: close terms that are over, or use a list that was used before",
+    "limit of terms, room lists or transactions reached; close terms that are over, or reuse an earlier room list",
 )
-_FACULTIES: Final = Lack(LIMIT_REACHED, "no further faculty can be registered: use a registered one")
+_FACULTIES: Final = Lack(LIMIT_REACHED, "limit of faculties reached; use a faculty that is already registered")
 NO_MORE_PROGRAMS: Final = Lack(
-    LIMIT_REACHED, "no further program of this faculty can be registered: use a registered one"
+    LIMIT_REACHED, "quota of programs reached by this faculty; use a program that is already registered"
 )
 """Faculty processes also send this refusal."""
 

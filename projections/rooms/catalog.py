@@ -219,14 +219,14 @@ def _checked(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
 
 def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
     if not 0 < len(rooms) <= ROOMS_MAX:
-        yield f"a catalog has 1 to {ROOMS_MAX} rooms, this one {len(rooms)}"
+        yield f"a catalog must have 1 to {ROOMS_MAX} rooms, not {len(rooms)}"
     seen: set[str] = set()
     for room in rooms:
         if room.id in seen:
             yield f"room id {room.id!r} occurs twice"
         seen.add(room.id)
     if len({room.building for room in rooms}) > BUILDINGS_MAX:
-        yield f"a catalog has at most {BUILDINGS_MAX} buildings"
+        yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
 
 
 def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
@@ -240,7 +240,7 @@ def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable
             yield f"joined room {room.id!r} needs two or more different parts"
         for part in room.parts:
             if part not in single:
-                yield f"part {part!r} of joined room {room.id!r} is no single room of the list"
+                yield f"part {part!r} of joined room {room.id!r} is not a single room in the list"
             elif single[part].kind != room.kind:
                 yield f"part {part!r} of joined room {room.id!r} is a {single[part].kind}, not a {room.kind}"
 
@@ -334,7 +334,7 @@ def room_fault(room: Room, seats: str | None = None) -> str | None:
     if not 0 <= room.seats <= SEATS_MAX:
         return f"seats is {room.seats if seats is None else seats!r}, it must be a number from 0 to {SEATS_MAX}"
     if len(room.labels) > LABELS_MAX:
-        return f"it has {len(room.labels)} labels, at most {LABELS_MAX} are kept"
+        return f"it has {len(room.labels)} labels, at most {LABELS_MAX} are allowed"
     return next((f"label {label!r} {name_fault(label)}" for label in room.labels if not is_name(label)), None)
 
 

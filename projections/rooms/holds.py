@@ -74,7 +74,7 @@ class Holds:
         if others is None:
             self._holds[request_id] = (hold,)
         else:
-            assert self.find(reserved.faculty_id, request_id) is None, "a transaction holds twice"
+            assert self.find(reserved.faculty_id, request_id) is None, "the transaction already has a hold"
             self._holds[request_id] = (*others, hold)
         self._live += 1
         heappush(self._heap, (hold.expiry_us, seq, hold))
@@ -86,7 +86,7 @@ class Holds:
             if hold.reserved.faculty_id == faculty_id:
                 break
         else:
-            raise AssertionError(f"faculty {faculty_id} holds nothing under {request_id!r}")
+            raise AssertionError(f"faculty {faculty_id} has no hold with the id {request_id!r}")
         if len(holds) > 1:
             self._holds[request_id] = tuple(other for other in holds if other is not hold)
         hold.ended = True

@@ -29,7 +29,7 @@ SLOTS_A_DAY: Final = 24 * 60 // SLOT_MINUTES
 SLOTS_A_WEEK: Final = len(DAYS) * SLOTS_A_DAY
 
 HOURS_RULE: Final = (
-    f"must be at most {MEETINGS_MAX} meetings such as MO 08:00-09:50, by five minutes, and no two at the same time"
+    f"must be at most {MEETINGS_MAX} non-overlapping meetings such as MO 08:00-09:50, in five-minute steps"
 )
 _MEETING: Final = re.compile(rf"({'|'.join(DAYS)}) (\d\d):([0-5][05])-(\d\d):([0-5][05])", re.ASCII)
 

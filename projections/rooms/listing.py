@@ -48,7 +48,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
     act = state.act(actor, request_id := request_id_of(transaction_id))
     if act is not None:
         if act.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):  # older versions sorted every list
-            other = "this id came before with another list of rooms"
+            other = "this id was already used with a different list of rooms"
             return Answered(invalid(transaction_id, commands.CONFLICT, other))
         return Answered(done, act.seq)
     if name in state.closed_terms:
@@ -62,7 +62,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
         try:
             catalog = listed if term.is_untouched else term.catalog.relisted(listed, names)
         except CatalogInvalid as error:
-            return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas, with those before: {error}")))
+            return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
         if catalog.catalog_id == term.catalog.catalog_id:
             return Answered(done)
         changed = list(_changed(state, term, catalog))
@@ -113,7 +113,7 @@ def _obstacle(
     for allocation, position in changed:
         if allocation.is_held:
             held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"
-            return Lack(commands.BUSY, cut(f"{held}; ask again when that proposal has ended"))
+            return Lack(commands.BUSY, cut(f"{held}; try again when that proposal has ended"))
     if len(msgpack.packb(released)) > _RELEASED_BYTES_MAX:
         return Lack(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None

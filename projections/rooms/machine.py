@@ -39,7 +39,7 @@ class Rooms:
         bounds: Bounds = Bounds(),  # noqa: B008 - immutable
         terms: frozenset[str] | None = None,
     ) -> None:
-        assert hold_ms > 0, "a hold lasts some time"
+        assert hold_ms > 0, "hold_ms must be positive"
         self.settings = Settings(catalog, hold_ms, POLICIES[policy], bounds, terms)
         self.inventory = Inventory()
 

@@ -31,7 +31,7 @@ def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Fit) -> str 
 def _unknown_label(catalog: Catalog, label: str) -> str:
     labels = sorted({spelling(name): name for room in catalog.offered for name in room.labels}.values())
     if not labels:
-        return term_reason("no room has the label", label, "in this term, nor any other")
+        return term_reason("no room has the label", label, "in this term; its rooms have no labels")
     # A catalog can have thousands of labels, so the reply lists only the first ones.
     listed = sum(chars <= TEXT_CHARS_MAX for chars in accumulate(map(len, labels)))
     values: ReasonValues = {"label": label, "labels": labels[:listed], "more": len(labels) - listed}
@@ -46,6 +46,6 @@ def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Fit) -> str:
     largest = max(catalog.rooms[position].seats for position in positions_in(labelled))
     which = f"{kind} with {fit._replace(seats=0)}" if fit.needs else kind
     if not largest:
-        return cut(f"no {which} has {fit.seats} seats; the list does not say how many there are")
+        return cut(f"no {which} has {fit.seats} seats; the room list gives no capacities")
     text = cut(f"no {which} has {fit.seats} seats; the largest has {largest}")
     return DetailedReason.of(text, TOO_FEW_SEATS, {"seats": fit.seats, "largest": largest})

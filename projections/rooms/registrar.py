@@ -52,7 +52,7 @@ def close_term(state: Inventory, command: CloseTerm) -> Decision:
     closure = state.closed_terms.get(command.term)
     if closure is not None:
         return Answered(_closed(command.term, closure), closure.seq)
-    never = "was ever opened; open are" if state.terms else "was ever opened"
+    never = "was ever opened; open terms" if state.terms else "was ever opened"
     reason = term_reason("no term (semester)", command.term, never, state.terms)
     return Answered(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
 

@@ -59,7 +59,7 @@ def load(saved: Any) -> Inventory:
         term.opener = opener and state.shares.of(*opener)
         for taker in takers:
             kept = state.finished(*taker)
-            assert kept is not None, "an allocation is remembered until its term is closed"
+            assert kept is not None, "an allocation in an open term has no stored outcome"
             rooms = rooms_of(term, *kept.rooms, kept.hours)
             term.hold(rooms)
             term.confirm(rooms, taker)

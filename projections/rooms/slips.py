@@ -20,12 +20,12 @@ def slip_in(state: Inventory, command: Reserve, term: Term | None) -> Result | N
         known = next((name for name in state.terms if term_spelling(name) == wanted), None)
         if known is None:
             return None
-        sentence = f"there is a term (semester) {known}, which is written like {command.term}"
+        sentence = f"the term (semester) {command.term} is spelled like the existing term {known}"
         return _refused(command, commands.SIMILAR_NAME, sentence, known)
     newest = _newest(state, command, term)
     if newest is None or newest[1] != (command.classrooms, command.labs, command.fit or ANY):
         return None
-    sentence = f"the program has the same in this term already: transaction {newest[0]}"
+    sentence = f"the program already has an identical request in this term: transaction {newest[0]}"
     return _refused(command, commands.REPEATED, sentence, newest[0])
 
 

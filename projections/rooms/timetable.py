@@ -52,7 +52,7 @@ class Timetable:
         """Remove an allocation, and return those of its rooms that have no other allocation."""
         for by_slot in self._of(hours):
             for slot in slots(hours):
-                assert by_slot[slot] & rooms == rooms, "a room is given back by an allocation that does not have it"
+                assert by_slot[slot] & rooms == rooms, "an allocation released a room that it does not have"
                 by_slot[slot] ^= rooms
         if weeks_in(hours):
             weekly = [by_slot for week, by_slot in self._taken.items() if week]

@@ -11,7 +11,9 @@ from projections.rooms.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 Weeks: TypeAlias = int
 """A bitmask of weeks: week 1 is 1, week 2 is 2, week 3 is 4. The value 0 means every week."""
 
-WEEKS_RULE: Final = f"must be at most {WEEK_TEXTS_MAX} texts such as 1-7 or 9, of weeks 1 to {WEEKS_MAX}, none twice"
+WEEKS_RULE: Final = (
+    f"must be at most {WEEK_TEXTS_MAX} non-overlapping ranges such as 1-7 or 9, within weeks 1 to {WEEKS_MAX}"
+)
 _RUN: Final = re.compile(r"([1-9]\d?)(?:-([1-9]\d?))?", re.ASCII)
 
 

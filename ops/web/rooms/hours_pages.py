@@ -44,7 +44,7 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
 
     async def form(request: Request) -> Response:
         story = asked_story(request)
-        assert story.fit is not None, "it has hours"
+        assert story.fit is not None, "may_change requires meeting times"
         typed = hours_in_words(story.fit.hours, texts_in(request))
         return shown(request, story, typed)
 
@@ -56,7 +56,7 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
             hours = HoursReader([typed]).read(typed)
         except Unclear as unclear:
             return shown(request, story, typed, told([unclear.remark], say)[0])
-        assert story.fit is not None, "it has hours"
+        assert story.fit is not None, "may_change requires meeting times"
         if hours == story.fit.hours:
             return RedirectResponse(f"{PATH}/{story.number}", 303)
         fit = story.fit._replace(hours=hours)

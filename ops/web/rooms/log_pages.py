@@ -128,7 +128,7 @@ def _verify_command(proofs: Proofs) -> str | None:
 
 async def _moment(seq: int, follower: Follower, plans: Plans, say: Texts) -> Moment:
     event = follower.log.event(seq)
-    assert event is not None, "its number was checked"
+    assert event is not None, "the caller validated the event number"
     told, digest, term = _told(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
     if term is None:
         return Moment(told, digest, None, (), (), ())

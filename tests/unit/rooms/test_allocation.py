@@ -567,7 +567,7 @@ def test_a_thousand_terms_may_be_open_at_once(driver: Driver) -> None:
 def test_a16_no_transaction_holds_twice(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     [reserved] = driver.events("Reserved")
-    with pytest.raises(AssertionError, match="holds twice"):
+    with pytest.raises(AssertionError, match="already has a hold"):
         driver.machine.evolve(_event(reserved._replace(body=(*reserved.body[:8], (9,), (), ()))), 99, 0)
 
 
@@ -588,8 +588,7 @@ def test_a07_rooms_fit_what_was_asked_of_them() -> None:
     assert (result.classrooms, result.fit) == (("A1",), FIT), "the smallest one with 40 seats and that label"
     assert driver.reserve("t1", 1, 0, fit=FIT) == result
     assert driver.reserve("t1", 1, 0).reason == (
-        "this id came before with another number of seats (puestos), another list of needs (requiere) "
-        "and another list of wishes (prefiere)"
+        "this id was already used with different values for seats (puestos), needs (requiere), wishes (prefiere)"
     )
     denied = driver.reserve("t2", 2, 0, fit=FIT)
     assert (denied.status, denied.reason) == ("DENIED", "not enough rooms with 40 seats and accesible are free")

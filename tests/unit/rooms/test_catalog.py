@@ -121,8 +121,8 @@ def test_a_joined_room_takes_its_parts_and_counts_as_none() -> None:
 @pytest.mark.parametrize(
     ("parts", "words"),
     [
-        (("A1", "C9"), "part 'C9' of joined room 'X' is no single room of the list"),
-        (("A1", "A1+A2"), "part 'A1.A2' of joined room 'X' is no single room"),
+        (("A1", "C9"), "part 'C9' of joined room 'X' is not a single room in the list"),
+        (("A1", "A1+A2"), "part 'A1.A2' of joined room 'X' is not a single room"),
         (("A1", "B2"), "part 'B2' of joined room 'X' is a lab, not a classroom"),
         (("A1", "A1"), "'X' needs two or more different parts"),
     ],

@@ -103,7 +103,7 @@ def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> N
         (correct(("t1", "A1", "B1")), "NOT_FREE", "room B1 is not free: it belongs to Física"),
         (correct(closes=("A1",)), "NOT_FREE", "room A1 is not free: it belongs to Medicina"),
         (correct(("t1", "A1", "A3"), ("t1", "A2", "A3")), "NOT_FREE",
-         "room A3 is not free: it is closed, or wanted twice"),
+         "room A3 is not free: it is closed, or assigned twice"),
         (correct(("t1", "B1", "A3")), "OVERTAKEN", "transaction t1 of faculty 1 has no room B1 now"),
         (correct(("t1", "A1", "B2")), "BAD_FIELD", "A1 serves as a classroom, and B2 is a lab"),
         (correct(("t1", "A1", "Z9")), "NO_SUCH_ROOM", "the term has no room Z9"),
@@ -149,7 +149,7 @@ def test_the_term_of_a_transaction_of_another_one_is_named(driver: Driver) -> No
     driver.allocate("t3", 1, 0, term="2026-1")
     code, reason = refused(driver, correct()._replace(changes=(Change(1, "t3", "A1", ""),)))
     assert code == "UNKNOWN_TRANSACTION" and reason is not None
-    assert reason.endswith("is known in this term; it is of term 2026-1")
+    assert reason.endswith("is known in this term; it belongs to term 2026-1")
 
 
 def test_a_closed_term_is_corrected_no_more(driver: Driver) -> None:
@@ -162,5 +162,5 @@ def test_more_changes_than_one_event_can_hold_are_refused() -> None:
     names = [f"{number:03d}{'中' * 190}" for number in range(120)]
     changes = [Change(1, name, driver.allocate(name, 1, 0).classrooms[0], "") for name in names]
     code, reason = refused(driver, Correct("c1", TERM, ANA, "flood", changes=tuple(changes)))
-    assert (code, reason) == ("BAD_FIELD", "cambios: too much for one event; send them in several messages")
+    assert (code, reason) == ("BAD_FIELD", "cambios: too many changes for one event; send them in several messages")
     assert isinstance(driver.do(Correct("c1", TERM, ANA, "flood", changes=tuple(changes[:100]))), Done)

@@ -55,10 +55,9 @@ def test_a_conflict_says_what_differs(driver: Driver) -> None:
     held = driver.reserve("t1", 8, 2, program_id=9).reason
     driver.accept("t1")
     ended = driver.reserve("t1", 7, 3, term="2026-1", partial=True).reason
-    assert held == "this id came before with another program_id and another number of classrooms (salones)"
+    assert held == "this id was already used with different values for program_id, classrooms (salones)"
     assert ended == (
-        "this id came before with another term (semester), another number of labs (laboratorios) "
-        "and another value of partial (parcial)"
+        "this id was already used with different values for term (semester), labs (laboratorios), partial (parcial)"
     )
 
 
@@ -77,11 +76,11 @@ def test_a_refused_term_is_named_and_so_are_those_that_there_are() -> None:
     assert driver.do(CloseTerm("2025-2", "operator:ana")).reason == "no term (semester) 2025-2 was ever opened"
     driver.reserve("t1", 1, 0)
     assert driver.reserve("t2", 1, 0, term="2025-22").reason == (
-        "the term (semester) 2025-22 is none of those listed in the configuration (terms): 2025-2, 2026-1"
+        "the term (semester) 2025-22 is not listed in the configuration (terms): 2025-2, 2026-1"
     )
     driver.reserve("t3", 1, 0, term="2026-1")
     assert driver.do(CloseTerm("2025-22", "operator:ana")).reason == (
-        "no term (semester) 2025-22 was ever opened; open are: 2025-2, 2026-1"
+        "no term (semester) 2025-22 was ever opened; open terms: 2025-2, 2026-1"
     )
     driver.do(CloseTerm("2025-2", "operator:ana"))
     assert driver.reserve("t4", 1, 0).reason == "the term (semester) 2025-2 is closed"

@@ -99,7 +99,7 @@ def test_a_release_frees_a_shared_room_at_the_hours_of_who_had_it(driver: Driver
 def test_a_repetition_says_the_same_hours_and_group(driver: Driver) -> None:
     assert driver.reserve("t1", 1, 0, program="Física", fit=Fit(45, hours=MONDAY, group="01")).status == "ACCEPTED"
     conflict = driver.reserve("t1", 1, 0, program="Física", fit=Fit(45, hours=TUESDAY, group="02"))
-    assert conflict.reason == "this id came before with another list of hours (horario) and another group (grupo)"
+    assert conflict.reason == "this id was already used with different values for hours (horario), group (grupo)"
 
 
 @pytest.mark.parametrize(
@@ -278,7 +278,7 @@ def test_weeks_are_in_the_story_and_in_answers(driver: Driver) -> None:
     assert driver.events("Reserved")[-1].version == 4
     assert driver.reserve("w0", 1, 0, program="Física", fit=asked).fit == asked
     conflict = driver.reserve("w0", 1, 0, program="Física", fit=asked._replace(weeks=SECOND))
-    assert conflict.reason == "this id came before with another list of weeks (semanas)"
+    assert conflict.reason == "this id was already used with different values for weeks (semanas)"
     past = told(driver)
     assert "in weeks 1–7 on Monday 8:00–9:50" in in_words(reason_of(past, past.decided[-1]), "en")
     refused = driver.reserve("w1", 1, 0, fit=Fit(45, weeks=FIRST))

@@ -170,7 +170,7 @@ def test_a_list_replaces_sample_rooms_and_releases_them(driver: Driver) -> None:
     rooms = (*NORTH, Room(taken, "classroom", "B01", 40))
     waits = driver.do(OpenTerm("o1", term, rooms, ANA))
     assert (waits.code, waits.reason) == (
-        "BUSY", "sample room B01-C09 is held for Sistemas; ask again when that proposal has ended"
+        "BUSY", "sample room B01-C09 is held for Sistemas; try again when that proposal has ended"
     )  # fmt: skip
     driver.reject("t3")
     assert driver.do(OpenTerm("o1", term, rooms, ANA)) == Done("o1", term)
