@@ -10,6 +10,7 @@ from es.machine import Event
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Proposal
 from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened, event_of
+from projections.rooms.fit import Fit
 from projections.rooms.limits import TEXT_CHARS_MAX
 from projections.rooms.machine import Rooms
 from tests.unit.rooms.driver import Driver, replays, request
@@ -66,7 +67,8 @@ LONG = "x" * TEXT_CHARS_MAX
 
 def test_a_conflict_in_everything_is_said_in_one_reason(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
-    conflict = driver.reserve("t1", 8, 3, program_id=2, term="2026-1", partial=True)
+    fit = Fit(30, ("a",), ("b",), (96, 108), "01", 1)
+    conflict = driver.reserve("t1", 8, 3, program_id=2, term="2026-1", partial=True, fit=fit)
     assert conflict.code == "CONFLICT"
     assert len(conflict.reason) <= TEXT_CHARS_MAX
 
