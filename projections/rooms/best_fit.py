@@ -60,19 +60,19 @@ def index_of(catalog: Catalog) -> Index:
     return Index(
         everywhere=_place(catalog, list(rooms)),
         buildings=[_place(catalog, positions) for positions in buildings],
-        labs=_set(position for position, room in rooms.items() if room.kind == LAB),
-        joined=_set(position for position, room in rooms.items() if room.parts),
+        labs=_bitmask(position for position, room in rooms.items() if room.kind == LAB),
+        joined=_bitmask(position for position, room in rooms.items() if room.parts),
         labelled=dict(labelled),
         seats=seats,
-        with_seats=[_set(position for position, room in rooms.items() if room.seats >= least) for least in seats],
+        with_seats=[_bitmask(position for position, room in rooms.items() if room.seats >= least) for least in seats],
     )
 
 
 def _place(catalog: Catalog, positions: Sequence[int]) -> Place:
-    return Place(_set(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats))
+    return Place(_bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats))
 
 
-def _set(positions: Iterable[int]) -> int:
+def _bitmask(positions: Iterable[int]) -> int:
     return sum(1 << position for position in positions)
 
 
@@ -107,7 +107,7 @@ def available(catalog: Catalog, free: int, fit: Fit) -> int:
     return found & free & catalog.every | joined
 
 
-class _Pool:
+class _RoomPool:
     """Suitable rooms of one kind, grouped into preference levels with the best level first."""
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
@@ -156,8 +156,8 @@ def best_fit(
     """
     index = index_of(catalog)
     levels = _levels(index, available(catalog, free, fit), fit.wishes)
-    of_classrooms = _Pool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
-    of_labs = _Pool(catalog, (level & index.labs for level in levels), bool(fit.seats))
+    of_classrooms = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
+    of_labs = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
     real_labs = of_labs.best(labs, index.everywhere)
     needed = classrooms + labs - len(real_labs)
     rooms = of_classrooms.best(needed, index.everywhere)
@@ -167,7 +167,7 @@ def best_fit(
         classrooms = min(classrooms, len(rooms))
     best: Sequence[Sequence[_Ranked]] = rooms, real_labs
     best = _in_one_building(catalog, fit, (of_classrooms, of_labs), best) or best
-    chosen, chosen_labs = (tuple(sorted(position for _, position in one)) for one in best)
+    chosen, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best)
     return Selection(chosen[:classrooms], chosen_labs, chosen[classrooms:])
 
 
@@ -193,20 +193,20 @@ def _levels(index: Index, found: int, wishes: Sequence[str]) -> Sequence[int]:
 
 
 def _in_one_building(
-    catalog: Catalog, fit: Fit, pools: Sequence[_Pool], best: Sequence[Sequence[_Ranked]]
+    catalog: Catalog, fit: Fit, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
     """Return a selection within one building that is as good as the overall `best`, or None if there is none."""
-    wanted = [[level for level, _ in one] for one in best]
+    wanted = [[level for level, _ in ranked] for ranked in best]
     found, fewest_seats = None, 0
     for place in index_of(catalog).buildings:
-        if not all(pool.has(len(one), place) for pool, one in zip(pools, best, strict=True)):
+        if not all(pool.has(len(ranked), place) for pool, ranked in zip(pools, best, strict=True)):
             continue
-        rooms = [pool.best(len(one), place) for pool, one in zip(pools, best, strict=True)]
-        if [[level for level, _ in one] for one in rooms] != wanted:
+        rooms = [pool.best(len(ranked), place) for pool, ranked in zip(pools, best, strict=True)]
+        if [[level for level, _ in ranked] for ranked in rooms] != wanted:
             continue
         if not fit.seats:
             return rooms
-        seats = sum(catalog.rooms[position].seats for one in rooms for _, position in one)
+        seats = sum(catalog.rooms[position].seats for ranked in rooms for _, position in ranked)
         if found is None or seats < fewest_seats:
             found, fewest_seats = rooms, seats
     return found

@@ -76,9 +76,9 @@ def lack_for(
         own = faculty.by_term.get(number, 0) + program.by_term.get(number, 0)
         if term.transactions + own >= bounds.transactions_per_term_max:
             return _IN_TERM
-    elif (lack := _lack_for_term(state, bounds, catalog_id, faculty, program)) is not None:
-        return lack
-    return None if is_known else _lack_for_names(state, bounds, command.faculty_id, faculty)
+    elif (refusal := _check_term_quotas(state, bounds, catalog_id, faculty, program)) is not None:
+        return refusal
+    return None if is_known else _check_name_quotas(state, bounds, command.faculty_id, faculty)
 
 
 def lack_for_list(state: Inventory, bounds: Bounds, *, is_new_term: bool, is_new_list: bool) -> Lack | None:
@@ -91,7 +91,7 @@ def lack_for_list(state: Inventory, bounds: Bounds, *, is_new_term: bool, is_new
     return _LISTS if (is_new_term and terms_full) or (is_new_list and lists_full) else None
 
 
-def _lack_for_term(
+def _check_term_quotas(
     state: Inventory, bounds: Bounds, catalog_id: str, faculty: Share, program: Share
 ) -> Lack | None:
     if len(state.terms) + faculty.open_terms + program.open_terms >= bounds.open_terms_max:
@@ -103,7 +103,7 @@ def _lack_for_term(
     return None
 
 
-def _lack_for_names(state: Inventory, bounds: Bounds, faculty_id: int, faculty: Share) -> Lack | None:
+def _check_name_quotas(state: Inventory, bounds: Bounds, faculty_id: int, faculty: Share) -> Lack | None:
     if faculty_id not in state.faculties and len(state.faculties) >= bounds.faculties_max:
         return _FACULTIES
     return NO_MORE_PROGRAMS if len(state.programs) + faculty.programs >= bounds.programs_max else None

@@ -102,7 +102,7 @@ class Catalog:
     @staticmethod
     def listed(rooms: Iterable[Room]) -> Catalog:
         """Build a catalog that keeps the order of `rooms`, with joined rooms last. Raises CatalogInvalid."""
-        return _checked(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
+        return _validate_and_build(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
 
     @staticmethod
     def of(rooms: Iterable[Room]) -> Catalog:
@@ -110,12 +110,12 @@ class Catalog:
 
         The same rooms produce the same `catalog_id` in any input order.
         """
-        return _checked(tuple(sorted(rooms, key=_order)), frozenset())
+        return _validate_and_build(tuple(sorted(rooms, key=_order)), frozenset())
 
     @staticmethod
     def from_rows(rows: Rows) -> Catalog:
         """Rebuild a catalog from its stored `rows`."""
-        return _made(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
+        return _build(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
 
     def relisted(self, listed: Catalog, renamed: Mapping[str, str] | None = None) -> Catalog:
         """Return the catalog that results from replacing this catalog's rooms with those of `listed`.
@@ -130,11 +130,11 @@ class Catalog:
         rooms = []
         for room in self.rooms:
             parts = tuple(names.get(part, part) for part in room.parts)
-            called = room._replace(id=names.get(room.id, room.id), parts=parts)
-            rooms.append(offered.pop(called.id, called))
+            current = room._replace(id=names.get(room.id, room.id), parts=parts)
+            rooms.append(offered.pop(current.id, current))
         listed_ids = {room.id for room in listed.offered}
         missing = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
-        return _checked((*rooms, *offered.values()), missing)
+        return _validate_and_build((*rooms, *offered.values()), missing)
 
     def has_still(self, position: int, before: Catalog) -> bool:
         """Return whether the room at `position` still exists with the same kind and parts as in `before`."""
@@ -208,13 +208,13 @@ def _id_of(rows: Rows) -> str:
     return sha256(_packed(rows)).hexdigest()[:32]
 
 
-def _checked(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
+def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
     if problems := [*_size_problems(rooms), *_join_problems(rooms, missing)]:
         raise CatalogInvalid(problems)
     rows = _rows(rooms, missing)
     if (size_bytes := len(_packed(rows))) > _CATALOG_BYTES_MAX:
         raise CatalogInvalid([f"the catalog takes {size_bytes} bytes, at most {_CATALOG_BYTES_MAX} fit one event"])
-    return _made(rooms, missing, _id_of(rows))
+    return _build(rooms, missing, _id_of(rows))
 
 
 def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
@@ -245,7 +245,7 @@ def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable
                 yield f"part {part!r} of joined room {room.id!r} is a {single[part].kind}, not a {room.kind}"
 
 
-def _made(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> Catalog:
+def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> Catalog:
     ids = tuple(room.id for room in rooms)
     bits = _BITS[: len(rooms)]
     if is_joined := any(room.parts for room in rooms):
@@ -258,7 +258,8 @@ def _made(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> 
     labs = sum(bits[position] for position in single if rooms[position].kind == LAB)
     kept_for: dict[int, int] = {}
     for faculty, positions in kept_rooms(rooms):
-        kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | sum(_BITS[one] for one in positions)
+        reserved = sum(_BITS[position] for position in positions)
+        kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | reserved
     index: dict[str, int] = {}
     building_at = tuple(index.setdefault(room.building, len(index)) for room in rooms)
     return Catalog(
@@ -284,8 +285,8 @@ def _buildings(names: Iterable[str], building_at: tuple[int, ...], every: int, l
     sets = [0] * len(set(building_at))
     for position, building in enumerate(building_at):
         sets[building] |= _BITS[position]
-    for name, whole in zip(names, sets, strict=True):
-        rooms = whole & every
+    for name, members in zip(names, sets, strict=True):
+        rooms = members & every
         base = max((rooms & -rooms).bit_length() - 1, 0)
         yield Building(name, base, (rooms & ~labs) >> base, (rooms & labs) >> base)
 

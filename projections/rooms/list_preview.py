@@ -33,8 +33,8 @@ def preview_of(past: Chronicle, name: str, listed: Catalog, said: Iterable[tuple
     names = renamed(before, listed, said)
     if before.is_sample:
         kinds = {room.id: room.kind for room in listed.single}
-        gone = {position for position, room in enumerate(before.rooms) if kinds.get(room.id) != room.kind}
-        losing = {holder.row for holder in holders if holder.position in gone}
+        removed = {position for position, room in enumerate(before.rooms) if kinds.get(room.id) != room.kind}
+        losing = {holder.row for holder in holders if holder.position in removed}
         return ListPreview(names, {}, is_sample=True, losing=len(losing))
     taken = [before.ids[holder.position] for holder in holders]
     return ListPreview(names, perhaps_renamed(before, listed, names, taken), is_sample=False, losing=0)

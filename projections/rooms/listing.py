@@ -36,7 +36,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
     - Occupied rooms must remain in the list.
     - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released.
     """
-    transaction_id, name, rooms, actor, said = command
+    transaction_id, name, rooms, actor, renames = command
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
         if not is_name(value) and not (field == "semester" and name in state.terms):
             return Answered(bad_name_result(transaction_id, field, value))
@@ -45,44 +45,45 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
     except CatalogInvalid as error:
         return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
     done = Done(transaction_id, name)
-    act = state.act(actor, request_id := request_id_of(transaction_id))
-    if act is not None:
-        if act.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):  # older versions sorted every list
+    previous = state.act(actor, request_id := request_id_of(transaction_id))
+    if previous is not None:
+        # Older versions sorted every list, so the id of the sorted list is also accepted.
+        if previous.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):
             other = "this id was already used with a different list of rooms"
             return Answered(invalid(transaction_id, commands.CONFLICT, other))
-        return Answered(done, act.seq)
+        return Answered(done, previous.seq)
     if name in state.closed_terms:
         closed = term_reason("the term (semester)", name, "is closed")
         return Answered(invalid(transaction_id, commands.TERM_CLOSED, closed))
     term, released = state.terms.get(name), []
     if term is None:
-        caused = opening(state, Term(name, state.terms_ever + 1, listed), actor, request_id)
+        new_events = opening(state, Term(name, state.terms_ever + 1, listed), actor, request_id)
     else:
-        names = {} if term.is_untouched else renamed(term.catalog, listed, said)
+        names = {} if term.is_untouched else renamed(term.catalog, listed, renames)
         try:
             catalog = listed if term.is_untouched else term.catalog.relisted(listed, names)
         except CatalogInvalid as error:
             return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
         if catalog.catalog_id == term.catalog.catalog_id:
             return Answered(done)
-        changed = list(_changed(state, term, catalog))
+        changed = list(_affected_allocations(state, term, catalog))
         if term.catalog.is_sample:
             released = [_released(allocation, actor) for allocation, _ in changed]
-            if (obstacle := _obstacle(state, term, changed, released)) is not None:
+            if (obstacle := _sample_refusal(state, term, changed, released)) is not None:
                 return Refused(Result(transaction_id, commands.UNAVAILABLE, *obstacle))
         elif changed:
             taken = _must_stay(state, term, listed, names, *changed[0])
             return Answered(Result(transaction_id, commands.INVALID, commands.NOT_FREE, taken))
         positions = tuple(sorted(map(term.catalog.ids.index, names)))
         relisted = events.TermRelisted(term.number, catalog.catalog_id, listed.catalog_id, positions)
-        caused = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]
-    lack = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(caused) > 1)
-    if lack is not None:
-        return Refused(Result(transaction_id, commands.UNAVAILABLE, *lack))
-    return Accepted([*released, *caused], done)
+        new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]
+    refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
+    if refusal is not None:
+        return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
+    return Accepted([*released, *new_events], done)
 
 
-def _changed(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[Standing, int]]:
+def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[Standing, int]]:
     """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
 
     A room is changed if its kind or its parts differ.
@@ -106,7 +107,7 @@ def _must_stay(
     return DetailedReason.of(text, commands.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
-def _obstacle(
+def _sample_refusal(
     state: Inventory, term: Term, changed: Sequence[tuple[Standing, int]], released: Sequence[Event]
 ) -> Lack | None:
     """Return the reason why the sample rooms cannot be replaced yet, or None."""

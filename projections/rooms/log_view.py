@@ -42,14 +42,14 @@ class LogView:
 
     def event(self, seq: int) -> LogEvent | None:
         """Return the event with this sequence number, or None."""
-        past = self._chronicle
-        if not 1 <= seq <= past.seq:
+        history = self._chronicle
+        if not 1 <= seq <= history.seq:
             return None
-        when = seq, past.epoch(seq), past.ts_us(seq)
-        if note := past.note(seq):
+        when = seq, history.epoch(seq), history.ts_us(seq)
+        if note := history.note(seq):
             return LogEvent(*when, note.type, note.actor, None, dict(note.body))
-        kind, row = KINDS[past.kinds[seq - 1]], past.subjects[seq - 1]
-        return LogEvent(*when, kind, self._actor(kind, row), past.decided[row], {})
+        kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
+        return LogEvent(*when, kind, self._actor(kind, row), history.decided[row], {})
 
     def events(
         self,
@@ -73,53 +73,53 @@ class LogView:
 
         The new room is None if the old one was released.
         """
-        past = self._chronicle
-        for _, row, room, to in (move for move in past.moves if move.seq == seq):
-            wish, program = past.wish_of(row), past.program_of(row)
-            ids, group = past.terms[wish.term].catalog.ids, wish.fit.group if wish.fit else ""
+        history = self._chronicle
+        for _, row, room, to in (move for move in history.moves if move.seq == seq):
+            details, program = history.wish_of(row), history.program_of(row)
+            ids, group = history.terms[details.term].catalog.ids, details.fit.group if details.fit else ""
             yield f"{program} {group}".rstrip(), ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
         """Return the distinct numbers of the requests (`Requests.story`) that a correction changed."""
-        past = self._chronicle
-        return dict.fromkeys(past.decided[move.row] for move in past.moves if move.seq == seq).keys()
+        history = self._chronicle
+        return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
 
     def leader(self) -> Leader | None:
         """Return the primary as of the latest event.
 
         Epochs that only changed the in-sync set do not reset `since_us`.
         """
-        past = self._chronicle
-        for seq, epoch in reversed(past.epochs):
-            note = past.note(seq)
+        history = self._chronicle
+        for seq, epoch in reversed(history.epochs):
+            note = history.note(seq)
             started = {} if note is None else dict(note.body)
             if started.get("cause") not in ("shrink", "grow"):
-                return Leader(str(started.get("primary")), epoch, past.ts_us(seq))
+                return Leader(str(started.get("primary")), epoch, history.ts_us(seq))
         return None
 
     def _matching(
         self, last: int, types: Collection[str] | None, faculty_ids: Collection[int] | None
     ) -> Iterator[int]:
-        past = self._chronicle
+        history = self._chronicle
         kinds = {kind for kind, name in enumerate(KINDS) if kind != NOTE and (types is None or name in types)}
         notes = {
-            number for number, note in enumerate(past.notes.values)
+            number for number, note in enumerate(history.notes.values)
             if faculty_ids is None and (types is None or note.type in types)
         }  # fmt: skip
         askers = {
-            number for number, asker in enumerate(past.askers.values)
+            number for number, asker in enumerate(history.askers.values)
             if faculty_ids is None or asker.faculty_id in faculty_ids
         }  # fmt: skip
         for seq in range(last, 0, -1):
-            kind, subject = past.kinds[seq - 1], past.subjects[seq - 1]
-            if subject in notes if kind == NOTE else kind in kinds and past.asker[subject] in askers:
+            kind, subject = history.kinds[seq - 1], history.subjects[seq - 1]
+            if subject in notes if kind == NOTE else kind in kinds and history.asker[subject] in askers:
                 yield seq
 
     def _actor(self, event_type: str, row: int) -> str:
         """Return the actor of a request's event. This is its faculty (A18), except for expirations and releases."""
-        past = self._chronicle
+        history = self._chronicle
         if event_type == "Expired":
             return SYSTEM_ACTOR
         if event_type == "Released":
-            return past.release(row).actor
-        return faculty_actor(past.asker_of(row).faculty_id)
+            return history.release(row).actor
+        return faculty_actor(history.asker_of(row).faculty_id)

@@ -69,8 +69,8 @@ class KnownNames:
 
     def alike(self, name: str) -> Sequence[str]:
         """Return the known names that are similar to `name`, excluding `name` itself."""
-        near = self._by_first_word.get(_first_word(name), ())
-        return [other for other in near if other != name and are_alike(name, other)]
+        candidates = self._by_first_word.get(_first_word(name), ())
+        return [other for other in candidates if other != name and are_alike(name, other)]
 
 
 def _first_word(name: str) -> str:

@@ -24,8 +24,8 @@ def release(state: Inventory, command: Release) -> Decision:
     if field is not None:
         return Answered(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
-    kept = state.finished(command.faculty_id, request_id)
-    if kept is None or kept.ending != outcome.CONFIRMED:
+    stored = state.finished(command.faculty_id, request_id)
+    if stored is None or stored.ending != outcome.CONFIRMED:
         return Answered(
             Result(
                 command.transaction_id, commands.INVALID, commands.UNKNOWN_TRANSACTION,
@@ -33,8 +33,8 @@ def release(state: Inventory, command: Release) -> Decision:
             )
         )  # fmt: skip
     done = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
-    if kept.released_seq:
-        return Answered(done, kept.released_seq)
+    if stored.released_seq:
+        return Answered(done, stored.released_seq)
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return Answered(bad_name_result(command.transaction_id, "reason", command.reason))

@@ -19,13 +19,13 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
     importer adds that prefix when several buildings use the same room number (`nodes.rooms.lists.rooms`).
     """
-    gone, new = _differing(before, listed)
+    removed, new = _differing(before, listed)
     found: dict[str, str] = {}
     for old, now in said:
-        if old in gone and now in new and now not in found.values():
+        if old in removed and now in new and now not in found.values():
             found[old] = now
     numbers = {(room.building, _number(room)): name for name, room in new.items() if name not in found.values()}
-    for old, room in gone.items():
+    for old, room in removed.items():
         if old not in found and (building_and_number := (room.building, _number(room))) in numbers:
             found[old] = numbers.pop(building_and_number)
     return found
@@ -35,17 +35,17 @@ def perhaps_renamed(
     before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
 ) -> dict[str, str]:
     """Guess new ids for those of `rooms` that are missing from the new list. `known` is the result of `renamed`."""
-    gone, new = _differing(before, listed)
+    removed, new = _differing(before, listed)
     buildings = {room.building for room in listed.offered}
     left = {name: room for name, room in new.items() if name not in known.values()}
     found: dict[str, str] = {}
-    for old in (gone[name] for name in rooms if name in gone and name not in known):
-        near = [
+    for old in (removed[name] for name in rooms if name in removed and name not in known):
+        candidates = [
             name for name, room in left.items()
             if room.kind == old.kind and (room.building == old.building or old.building not in buildings)
         ]  # fmt: skip
-        is_only_change = len(near) == len(gone) - len(known) == 1
-        alike = near if is_only_change else [name for name in near if _are_alike(old.id, name)]
+        is_only_change = len(candidates) == len(removed) - len(known) == 1
+        alike = candidates if is_only_change else [name for name in candidates if _are_alike(old.id, name)]
         if alike:
             found[old.id] = alike[0]
             del left[alike[0]]

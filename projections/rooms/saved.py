@@ -58,9 +58,9 @@ def load(saved: Any) -> Inventory:
         term.is_listed, term.transactions = is_listed, transactions
         term.opener = opener and state.shares.of(*opener)
         for taker in takers:
-            kept = state.finished(*taker)
-            assert kept is not None, "an allocation in an open term has no stored outcome"
-            rooms = rooms_of(term, *kept.rooms, kept.hours)
+            stored = state.finished(*taker)
+            assert stored is not None, "an allocation in an open term has no stored outcome"
+            rooms = rooms_of(term, *stored.rooms, stored.hours)
             term.hold(rooms)
             term.confirm(rooms, taker)
         term.alerts = set(alerts)

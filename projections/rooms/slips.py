@@ -20,27 +20,27 @@ def slip_in(state: Inventory, command: Reserve, term: Term | None) -> Result | N
         known = next((name for name in state.terms if term_spelling(name) == wanted), None)
         if known is None:
             return None
-        sentence = f"the term (semester) {command.term} is spelled like the existing term {known}"
-        return _refused(command, commands.SIMILAR_NAME, sentence, known)
+        reason = f"the term (semester) {command.term} is spelled like the existing term {known}"
+        return _refused(command, commands.SIMILAR_NAME, reason, known)
     newest = _newest(state, command, term)
     if newest is None or newest[1] != (command.classrooms, command.labs, command.fit or ANY):
         return None
-    sentence = f"the program already has an identical request in this term: transaction {newest[0]}"
-    return _refused(command, commands.REPEATED, sentence, newest[0])
+    reason = f"the program already has an identical request in this term: transaction {newest[0]}"
+    return _refused(command, commands.REPEATED, reason, newest[0])
 
 
-def _refused(command: Reserve, code: str, sentence: str, known: str) -> Result:
-    return Result(command.transaction_id, commands.INVALID, code, cut(sentence), known=known)
+def _refused(command: Reserve, code: str, reason: str, known: str) -> Result:
+    return Result(command.transaction_id, commands.INVALID, code, cut(reason), known=known)
 
 
 def _newest(state: Inventory, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Fit]] | None:
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     found, found_seq = None, 0
-    for (_, request_id), kept in state.confirmed(term, command.faculty_id):
-        if kept.program_id == command.program_id and kept.seq > found_seq:
-            found_seq = kept.seq
-            found = transaction_id_of(request_id), (kept.asked_classrooms, kept.asked_labs, kept.fit)
+    for (_, request_id), stored in state.confirmed(term, command.faculty_id):
+        if stored.program_id == command.program_id and stored.seq > found_seq:
+            found_seq = stored.seq
+            found = transaction_id_of(request_id), (stored.asked_classrooms, stored.asked_labs, stored.fit)
     for hold in state.holds.of_term(term):
         r = hold.reserved
         if (r.faculty_id, r.program_id) == program and hold.seq > found_seq:

@@ -52,17 +52,18 @@ def taken_for(
         if do_meet(past.hours(holder.row), fit.times):
             for position in positions_in(catalog.bits[holder.position]):
                 rows[position].append(holder.row)
-    found, apart = defaultdict[tuple[int, ...], list[str]](list), list(_apart(catalog, rooms, wish))
+    found, apart = defaultdict[tuple[int, ...], list[str]](list), list(_non_overlapping(catalog, rooms, wish))
     for room in apart[:SHOWN_MAX]:
         by = {row: None for position in positions_in(catalog.bits[room]) for row in rows[position]}
         found[tuple(by)].append(catalog.ids[room])
     shown = [
-        Taken(ids, sorted((_occupant(past, row, fit.times) for row in by), key=_when)) for by, ids in found.items()
+        Taken(ids, sorted((_occupant(past, row, fit.times) for row in by), key=_occupant_order))
+        for by, ids in found.items()
     ]
     return shown, len(apart[SHOWN_MAX:])
 
 
-def _apart(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
+def _non_overlapping(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
     """Yield non-overlapping rooms in the order in which a policy would choose them."""
     index, used = index_of(catalog), 0
     if not wish.labs:
@@ -78,9 +79,9 @@ def _apart(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
 
 def _occupant(past: Chronicle, row: int, wanted: Hours) -> Occupant:
     fit = past.wish_of(row).fit or ANY
-    then = chain.from_iterable(meeting for meeting in meetings(fit.hours) if do_meet(meeting, wanted))
-    return Occupant(past.decided[row], past.program_of(row), fit.group, in_weeks(tuple(then), fit.weeks))
+    conflicts = chain.from_iterable(meeting for meeting in meetings(fit.hours) if do_meet(meeting, wanted))
+    return Occupant(past.decided[row], past.program_of(row), fit.group, in_weeks(tuple(conflicts), fit.weeks))
 
 
-def _when(occupant: Occupant) -> tuple[Hours, int]:
+def _occupant_order(occupant: Occupant) -> tuple[Hours, int]:
     return occupant.hours, occupant.request

@@ -156,7 +156,7 @@ class Request:
         return self.status == ACCEPTED
 
 
-COLUMNS: Final = tuple(one.name for one in fields(Request))
+COLUMNS: Final = tuple(column.name for column in fields(Request))
 
 
 def key_of(request_id: str | bytes) -> bytes:
@@ -314,9 +314,9 @@ class RequestTimings:
     def from_plain(cls, plain: Mapping[str, Any], requests_max: int = REQUESTS_MAX) -> RequestTimings:
         """Rebuild the model from the output of `to_plain`. Raises KeyError, TypeError or ValueError for other input."""
         model = cls(requests_max)
-        kept = plain["checkpoint"]
-        numbers = {Source(kind, name, since_us): number for kind, name, since_us, number in kept["numbers"]}
-        model.checkpoint = Checkpoint(kept["seq"], bytes.fromhex(kept["hash"]), numbers)
+        position = plain["checkpoint"]
+        numbers = {Source(kind, name, since_us): number for kind, name, since_us, number in position["numbers"]}
+        model.checkpoint = Checkpoint(position["seq"], bytes.fromhex(position["hash"]), numbers)
         model._terms = dict(plain["terms"])
         model._programs = {(faculty_id, program_id): name for faculty_id, program_id, name in plain["programs"]}
         model.recoveries = [Recovery(**recovery) for recovery in plain["recoveries"]]

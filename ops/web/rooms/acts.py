@@ -40,7 +40,7 @@ Found = TypeVar("Found")
 
 def operator_of(person: Person | None) -> Principal | None:
     """Return the operator principal that the user may act as, or None."""
-    return next((one for one in (person.speaks_as if person else ()) if one.kind == "operator"), None)
+    return next((principal for principal in (person.speaks_as if person else ()) if principal.kind == "operator"), None)
 
 
 def corrections_of(person: Person | None, cell: Cell) -> Sequence[str]:
@@ -73,7 +73,7 @@ class Acts:
         self._config = config
         self._follower = follower
         self._context: Context | None = None
-        self._under_way: dict[Hashable, asyncio.Future[Any]] = {}
+        self._in_flight: dict[Hashable, asyncio.Future[Any]] = {}
 
     async def ask(self, faculty_id: int, asked: ProgramRequest, begun: Callable[[], None]) -> Res | None:
         """Send a program's request to its faculty and return the result.
@@ -88,7 +88,7 @@ class Acts:
             res, _ = ask_faculty(asked, faculty_id, endpoint, answer_ms, security, sockets)
             return res
 
-        return await self._once((faculty_id, asked.transaction_id), act, begun)
+        return await self._send_once((faculty_id, asked.transaction_id), act, begun)
 
     async def settle(
         self, speaker: Principal, request: RegistrarRequest, begun: Callable[[], None]
@@ -107,7 +107,7 @@ class Acts:
             reply = ask_servers(servers, request, within_us, context=sockets, security=security)
             return None if isinstance(reply, NoReply) else reply.answer
 
-        answer = await self._once((speaker, request.transaction_id), act, begun)
+        answer = await self._send_once((speaker, request.transaction_id), act, begun)
         if answer is not None and answer.receipt is not None:
             await self._follower.reads(answer.receipt.seq)
         return answer
@@ -126,21 +126,23 @@ class Acts:
                 return reply.proposal
             return None if isinstance(reply, NoReply) else reply.answer
 
-        return await self._once((faculty_id, type(request), request.transaction_id), act, begun)
+        return await self._send_once((faculty_id, type(request), request.transaction_id), act, begun)
 
-    async def _once(self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None]) -> Found | None:
+    async def _send_once(
+        self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None]
+    ) -> Found | None:
         """Start a command unless it is already in flight, and wait up to PATIENCE_S for its reply."""
-        if key not in self._under_way:
-            if len(self._under_way) >= AT_ONCE:
+        if key not in self._in_flight:
+            if len(self._in_flight) >= AT_ONCE:
                 return None
             begun()
-            self._under_way[key] = self._begin(act)
-            self._under_way[key].add_done_callback(lambda _: self._under_way.pop(key))
-        answer: asyncio.Future[Found] = self._under_way[key]
+            self._in_flight[key] = self._start_thread(act)
+            self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
+        answer: asyncio.Future[Found] = self._in_flight[key]
         await asyncio.wait([answer], timeout=PATIENCE_S)
         return answer.result() if answer.done() else None
 
-    def _begin(self, act: Callable[[Context], Found]) -> asyncio.Future[Found]:
+    def _start_thread(self, act: Callable[[Context], Found]) -> asyncio.Future[Found]:
         loop = asyncio.get_running_loop()
         answer: asyncio.Future[Found] = loop.create_future()
         self._context = sockets = self._context or context()

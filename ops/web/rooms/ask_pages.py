@@ -62,26 +62,29 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
-        given, person, past = request.query_params, person_of(request), follower.chronicle
-        if not given.get("id"):
-            return _leading(PATH, dict(given) | {"id": str(uuid4())})
-        values = _values(given)
+        params, person, history = request.query_params, person_of(request), follower.chronicle
+        if not params.get("id"):
+            return _redirect(PATH, dict(params) | {"id": str(uuid4())})
+        values = _values(params)
         term = values["periodo"] if values["periodo"] in plans.terms() else plans.usual
-        terms = [one for one in plans.terms() if one not in past.terms or past.terms[one].closed_seq is None]
-        own = {one.id: one.name for one in config.faculties if person and person.may_be(principals.program(one.id))}
+        terms = [name for name in plans.terms() if name not in history.terms or history.terms[name].closed_seq is None]
+        own = {
+            faculty.id: faculty.name for faculty in config.faculties
+            if person and person.may_be(principals.program(faculty.id))
+        }
         say, when = texts_in(request), hours_typed(values["cuando"], texts_in(request))
         weeks = _weeks(values) or 0
         refusals, plan = say.table("ask.refused"), plans.plan(term, hours=in_weeks(when.hours, weeks))
-        errors = _errors(values) if "revisar" in given else dict.fromkeys(FIELDS)
+        errors = _errors(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return page(
             request, "rooms/ask.html", values=values, faculties=own, term=term, terms=terms,
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
-            programs=sorted({name for (faculty_id, _), name in past.programs.items() if faculty_id in own}),
-            summary=summary(plan, say), when=when, understood=_shown(when.hours),
+            programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in own}),
+            summary=summary(plan, say), when=when, understood=_format_hours(when.hours),
             weeks=weeks, told=hours_in_words(in_weeks(when.hours, weeks), say),
             errors=errors, wrong=next((name for name, error in errors.items() if error), None),
-            may_look=any(person and person.may_be(principals.faculty(one)) for one in own),
-            refusal=refusals.get(given.get("rechazo", ""), refusals["other"]) if "rechazo" in given else None,
+            may_look=any(person and person.may_be(principals.faculty(faculty_id)) for faculty_id in own),
+            refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
             labels=_labels(plan),
             sent=next(iter(follower.requests.with_id(values["id"])), None),
         )  # fmt: skip
@@ -89,8 +92,8 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
     async def ask(request: Request) -> Response:
         values, person = _values(await form_of(request)), person_of(request)
         when = hours_typed(values["cuando"], texts_in(request))
-        if any(_errors(values).values()) or when.problem or _shown(when.hours) != values["entendido"]:
-            return _leading(PATH, values | {"revisar": "1"})
+        if any(_errors(values).values()) or when.problem or _format_hours(when.hours) != values["entendido"]:
+            return _redirect(PATH, values | {"revisar": "1"})
         wanted = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
         if person is None or not person.may_be(wanted):
             raise HTTPException(403)
@@ -103,15 +106,15 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
         note = partial(people.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         res = await acts.ask(faculty_id, asked, note)
         if res is None or res.status == UNKNOWN:
-            return _leading(WAITING, values)
+            return _redirect(WAITING, values)
         if res.status not in (ACCEPTED, DENIED, CANCELED):
             say = texts_in(request)
             code = res.code if res.code in say.table("ask.refused") else "other"
             why = {"rechazo": code, "detalle": in_words(res.reason, say)}
-            return _leading(PATH, values | {"id": str(uuid4())} | why)
-        number = await _number(follower, faculty_id, values["id"])
+            return _redirect(PATH, values | {"id": str(uuid4())} | why)
+        number = await _wait_for_number(follower, faculty_id, values["id"])
         if number is None:
-            return _leading(WAITING, values)
+            return _redirect(WAITING, values)
         lacks = "?semana=1" if res.status == ACCEPTED and lacks_hours(asked.fit, res.fit) else ""
         return RedirectResponse(f"{request_pages.PATH}/{number}{lacks}", 303)
 
@@ -122,15 +125,15 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
         """
         values, person = _values(await form_of(request)), person_of(request)
         when = hours_typed(values["cuando"], texts_in(request))
-        if any(_errors(values).values()) or when.problem or _shown(when.hours) != values["entendido"]:
-            return _leading(PATH, values | {"revisar": "1"})
+        if any(_errors(values).values()) or when.problem or _format_hours(when.hours) != values["entendido"]:
+            return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, program = int(values["facultad"]), composed(values["programa"])
-        known = next((one for one in follower.chronicle.askers.values
-                      if one.faculty_id == faculty_id and one.program == program), None)  # fmt: skip
+        known = next((asker for asker in follower.chronicle.askers.values
+                      if asker.faculty_id == faculty_id and asker.program == program), None)  # fmt: skip
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)
         if known is None:
-            return _leading(PATH, values | {"rechazo": "NEW_PROGRAM"})
+            return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
         reserve = Reserve(
             values["id"], faculty_id, config.faculty(faculty_id).name, known.program_id, program,
             values["periodo"] or plans.usual, int(values["salones"] or 0), int(values["laboratorios"] or 0),
@@ -141,9 +144,9 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
         answer = await acts.decide(faculty_id, reserve, note)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
             why = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
-            return _leading(PATH, values | {"id": str(uuid4())} | why)
-        number = None if answer is None else await _number(follower, faculty_id, values["id"], held=True)
-        return _leading(WAITING, values) if number is None else RedirectResponse(f"{request_pages.PATH}/{number}", 303)
+            return _redirect(PATH, values | {"id": str(uuid4())} | why)
+        number = None if answer is None else await _wait_for_number(follower, faculty_id, values["id"], held=True)
+        return _redirect(WAITING, values) if number is None else RedirectResponse(f"{request_pages.PATH}/{number}", 303)
 
     async def waiting(request: Request) -> Response:
         return page(request, "rooms/waiting.html", values=_values(request.query_params))
@@ -160,12 +163,12 @@ def _address(path: str, values: Mapping[str, str | None]) -> str:
     return f"{path}?{urlencode({name: value for name, value in values.items() if value})}"
 
 
-def _leading(path: str, values: Mapping[str, str | None]) -> Response:
+def _redirect(path: str, values: Mapping[str, str | None]) -> Response:
     return RedirectResponse(_address(path, values), 303)
 
 
-def _values(given: Mapping[str, Any]) -> dict[str, str]:
-    return {name: str(given.get(name, "")).strip()[:VALUE_CHARS_MAX] for name in FIELDS}
+def _values(params: Mapping[str, Any]) -> dict[str, str]:
+    return {name: str(params.get(name, "")).strip()[:VALUE_CHARS_MAX] for name in FIELDS}
 
 
 def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
@@ -185,7 +188,7 @@ def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
     return errors
 
 
-def _shown(hours: Hours) -> str:
+def _format_hours(hours: Hours) -> str:
     """Format meeting times for the form field `entendido`."""
     return ", ".join(hour_texts(hours))
 
@@ -215,7 +218,7 @@ def _labels(plan: Plan) -> Sequence[str]:
     return sorted({label for cell in plan.cells for label in (cell.room.building, *cell.room.labels)})
 
 
-async def _number(
+async def _wait_for_number(
     follower: Follower, faculty_id: int, transaction_id: str, *, held: bool = False
 ) -> int | None:
     """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.

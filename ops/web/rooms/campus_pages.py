@@ -60,24 +60,24 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
         chosen = request.query_params.get("aula") or (search.words if _room_in(plan, search.words) else None)
         detail = _detail(request, follower, plan, chosen) if chosen else None
         buildings = drawn(plan, say, search)
-        fitting = _fitting(plan, buildings)
-        then = f"{urlencode({'cuando': search.when})}&" if search.when else ""
+        fitting = _matching_rooms(plan, buildings)
+        when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
         return page(
             request, "rooms/campus.html", plan=plan, buildings=buildings, search=search,
             summary=summary(fitting, say), counts=fitting.counts(), terms=plans.terms(),
             unclear=hours_typed(search.when, say).problem, term=address_of(plan, plans),
-            address=f"{address_of(plan, plans)}{then}", found=_address_of_found(plan, plans, search), detail=detail,
+            address=f"{address_of(plan, plans)}{when_query}", found=_search_query(plan, plans, search), detail=detail,
             is_sample=plans.has_sample_rooms(plan.term) and operator_of(person_of(request)) is not None,
             corrections=corrections_of(person_of(request), detail.cell) if detail and not plan.is_over else (),
         )  # fmt: skip
 
     async def table(request: Request) -> Response:
         plan, say, search = asked_plan(request, plans), texts_in(request), _search(request)
-        fitting = _fitting(plan, drawn(plan, say, search))
+        fitting = _matching_rooms(plan, drawn(plan, say, search))
         heads, rows = _table(plan, plans.holders(plan), say, search)
         return page(
             request, "rooms/table.html", plan=plan, summary=summary(fitting, say), heads=heads, rows=rows,
-            found=_address_of_found(plan, plans, search), search=search,
+            found=_search_query(plan, plans, search), search=search,
         )  # fmt: skip
 
     async def exported(request: Request) -> Response:
@@ -91,24 +91,24 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
 
 def asked_plan(request: Request, plans: Plans) -> Plan:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
-    asked, say = request.query_params, texts_in(request)
-    term = asked.get("periodo", plans.usual)
+    params, say = request.query_params, texts_in(request)
+    term = params.get("periodo", plans.usual)
     try:
-        return plans.plan(term, hours=hours_typed(asked.get("cuando", ""), say).hours)
+        return plans.plan(term, hours=hours_typed(params.get("cuando", ""), say).hours)
     except KeyError:
         raise HTTPException(404, say("rooms.no_term", term=term)) from None
 
 
-def _fitting(plan: Plan, buildings: Sequence[Building]) -> Plan:
+def _matching_rooms(plan: Plan, buildings: Sequence[Building]) -> Plan:
     """Restrict the room map to the rooms that match the search's text and capacity."""
     return plan._replace(cells=[cell for building in buildings for cell in building.fitting])
 
 
 def _search(request: Request) -> Search:
-    asked = request.query_params
-    least = asked.get("puestos", "")
+    params = request.query_params
+    least = params.get("puestos", "")
     seats = int(least) if least.isascii() and least.isdecimal() and len(least) < 6 else 0
-    return Search(asked.get("q", "").strip(), seats, asked.get("estado", ""), asked.get("cuando", "").strip())
+    return Search(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
 
 
 def _table(
@@ -117,7 +117,7 @@ def _table(
     """Return the header and rows of the table of matching rooms, with one row per room and occupant."""
     kinds, states = say.table("rooms.kinds"), say.table("rooms.states")
     is_any_kept = any(cell.room.kept_for for cell in plan.cells)
-    is_any_by_hour = any(story.hours for those in holders.values() for story in those)
+    is_any_by_hour = any(story.hours for stories in holders.values() for story in stories)
     heads = ["rooms.building", "rooms.room", "rooms.kind", "rooms.seats", "rooms.state", "request.program",
              "request.faculty", *(["rooms.kept_for"] if is_any_kept else ()),
              *(["week.group", "rooms.hours"] if is_any_by_hour else ())]  # fmt: skip
@@ -137,10 +137,10 @@ def address_of(plan: Plan, plans: Plans) -> str:
     return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
 
 
-def _address_of_found(plan: Plan, plans: Plans, search: Search) -> str:
+def _search_query(plan: Plan, plans: Plans, search: Search) -> str:
     """Return a query string that selects the map's term and repeats the search."""
-    asked = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
-    return address_of(plan, plans) + urlencode({name: value for name, value in asked.items() if value})
+    params = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
+    return address_of(plan, plans) + urlencode({name: value for name, value in params.items() if value})
 
 
 def _room_in(plan: Plan, name: str) -> Cell | None:
@@ -152,15 +152,17 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
     if cell is None:
         raise HTTPException(404, say("rooms.no_room", room=name))
     story = None if cell.request is None else follower.requests.story(cell.request)
-    reason = _why_closed(follower, plan, cell) if story is None else _why(follower, story, cell, say)
+    reason = _closure_reason(follower, plan, cell) if story is None else _allocation_reason(follower, story, cell, say)
     sharing, minutes = _sharing(follower, plan, cell)
     days, now = {start // SLOTS_A_DAY for start, _ in meetings(plan.hours)}, {story.number for story in sharing}
     tenures = reversed(follower.campus.history(cell.room.id))
-    had = [(follower.requests.story(one.request), one.mobile) for one in tenures if one.request not in now]
+    former = [
+        (follower.requests.story(tenure.request), tenure.mobile) for tenure in tenures if tenure.request not in now
+    ]
     return Detail(
-        cell, story, reason, [(one, mobile) for one, mobile in had if one is not None],
-        [(one, unbroken(hours_in_words(one.hours, say))) for one in sharing
-         if not days or any(start // SLOTS_A_DAY in days for start, _ in meetings(one.hours))],
+        cell, story, reason, [(earlier, mobile) for earlier, mobile in former if earlier is not None],
+        [(other, unbroken(hours_in_words(other.hours, say))) for other in sharing
+         if not days or any(start // SLOTS_A_DAY in days for start, _ in meetings(other.hours))],
         len(sharing), minutes,
     )  # fmt: skip
 
@@ -168,12 +170,12 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
 def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Story], int]:
     """Return the requests that have a room by the hour, in weekly order, and the minutes per week that they occupy."""
     tenants = follower.campus.tenants(plan.term).get(cell.room.id, ()) if plan.has_begun else ()
-    by_hour = [one for one in tenants if one.hours]
-    stories = [story for one in by_hour if (story := follower.requests.story(one.request)) is not None]
-    return stories, SLOT_MINUTES * len({slot for one in by_hour for slot in slots(one.hours)})
+    by_hour = [tenant for tenant in tenants if tenant.hours]
+    stories = [story for tenant in by_hour if (story := follower.requests.story(tenant.request)) is not None]
+    return stories, SLOT_MINUTES * len({slot for tenant in by_hour for slot in slots(tenant.hours)})
 
 
-def _why(follower: Follower, story: Story, cell: Cell, say: Texts) -> str:
+def _allocation_reason(follower: Follower, story: Story, cell: Cell, say: Texts) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     for correction in reversed(story.corrections):
         if correction.to == cell.room.id:
@@ -181,7 +183,7 @@ def _why(follower: Follower, story: Story, cell: Cell, say: Texts) -> str:
     return in_words(reason_of(follower.chronicle, story.number), say.language)
 
 
-def _why_closed(follower: Follower, plan: Plan, cell: Cell) -> str | None:
+def _closure_reason(follower: Follower, plan: Plan, cell: Cell) -> str | None:
     closing = follower.campus.closing(plan.term, cell.room.id) if plan.has_begun else None
     note = None if closing is None else follower.chronicle.note(closing)
     return None if note is None else dict(note.body).get("reason")

@@ -94,11 +94,11 @@ class Follower:
         self._threads: list[threading.Thread] = []
         self._children: dict[str, Child[News]] = {}
         self._ends: dict[str, int] = {}
-        self._differ: dict[str, int] = {}
-        self._troubles: dict[str, str] = {}
+        self._diverged_at: dict[str, int] = {}
+        self._errors: dict[str, str] = {}
         self._live_s = float("-inf")
         self._live_us: int | None = None
-        self._unknown: str | None = None
+        self._unknown_event_error: str | None = None
         """The error for an event that this version cannot read. Later events are not applied."""
 
     async def start(self, on_change: Callable[[Change], None]) -> None:
@@ -137,8 +137,8 @@ class Follower:
             since_us=self._live_us,
             seq=self.chronicle.seq,
             end_seq=max(self.chronicle.seq, *self._ends.values(), 0),
-            differ_at_seq=min(self._differ.values(), default=None),
-            troubles=dict(self._troubles),
+            differ_at_seq=min(self._diverged_at.values(), default=None),
+            troubles=dict(self._errors),
         )
 
     # -- Methods that run in a log's thread
@@ -146,66 +146,66 @@ class Follower:
     def _follow(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> None:
         while not self._is_stopping.is_set():
             if (server.data / DATA_FILE).exists():
-                trouble = self._hear(server, loop)
-                loop.call_soon_threadsafe(self._end, server.name, trouble)
+                trouble = self._relay(server, loop)
+                loop.call_soon_threadsafe(self._on_reader_exit, server.name, trouble)
             self._is_stopping.wait(RETRY_S)
 
-    def _hear(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
+    def _relay(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
         """Relay updates from a log's child process until it ends. Return the error message, or "" if stopping."""
         with closing(Child(server.data, partial(news_of, server.data, self._begins_after), afresh=True)) as child:
             self._children[server.name] = child
             try:
                 while not self._is_stopping.is_set():
-                    asyncio.run_coroutine_threadsafe(self._take(server.name, next(child)), loop).result()
+                    asyncio.run_coroutine_threadsafe(self._on_update(server.name, next(child)), loop).result()
             except (ChildEnded, EsError, OSError, Stopped) as error:
                 return str(error)
         return ""
 
     # -- Methods that run in the event loop
 
-    def _end(self, name: str, trouble: str) -> None:
-        self._troubles[name] = trouble
+    def _on_reader_exit(self, name: str, trouble: str) -> None:
+        self._errors[name] = trouble
         self._ends.pop(name, None)
-        self._differ.pop(name, None)
+        self._diverged_at.pop(name, None)
 
-    async def _take(self, name: str, news: News) -> None:
+    async def _on_update(self, name: str, news: News) -> None:
         known_seq = self.chronicle.seq
-        if self._unknown is None and name not in self._differ:
+        if self._unknown_event_error is None and name not in self._diverged_at:
             try:
                 self._read(name, news.batches)
             except UnknownEvent as error:
-                self._unknown = f"this version cannot read the log after event {known_seq}: {error}"
+                self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
         self._ends[name] = news.end_seq
-        trouble = self._unknown or news.trouble
+        trouble = self._unknown_event_error or news.trouble
         if trouble is None:
-            self._troubles.pop(name, None)
+            self._errors.pop(name, None)
         else:
-            self._troubles[name] = trouble
-        if news.is_all and news.end_seq >= self.chronicle.seq and self._unknown is None:
+            self._errors[name] = trouble
+        if news.is_all and news.end_seq >= self.chronicle.seq and self._unknown_event_error is None:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
         if self.chronicle.seq > known_seq:
             self._on_change(self._change_after(known_seq))
 
     def _read(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
-        past = self.chronicle
+        history = self.chronicle
         for data in batches:
             stamp = stamp_of(data)
-            if stamp.last_seq > past.seq:
+            if stamp.last_seq > history.seq:
                 batch = decode_batch(data)
-                if batch.first_seq == past.seq + 1 and batch.prev_hash == past.hash_of(past.seq):
-                    past.apply(batch)
+                if batch.first_seq == history.seq + 1 and batch.prev_hash == history.hash_of(history.seq):
+                    history.apply(batch)
                     continue
-            elif past.hash_of(stamp.last_seq) == stamp.hash:
+            elif history.hash_of(stamp.last_seq) == stamp.hash:
                 continue
-            self._differ[name] = stamp.first_seq
+            self._diverged_at[name] = stamp.first_seq
             return
 
     def _change_after(self, seq: int) -> Change:
-        past = self.chronicle
-        rows = past.rows_after(seq)
-        terms = {past.wish_of(row).term for row in rows}
+        history = self.chronicle
+        rows = history.rows_after(seq)
+        terms = {history.wish_of(row).term for row in rows}
         terms |= {
-            term.name for term in past.terms.values() if term.opened_seq > seq or (term.closed_seq or 0) > seq
+            term.name for term in history.terms.values() if term.opened_seq > seq or (term.closed_seq or 0) > seq
         }  # fmt: skip
-        return Change(past.seq, terms, {past.decided[row] for row in rows})
+        return Change(history.seq, terms, {history.decided[row] for row in rows})

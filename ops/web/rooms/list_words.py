@@ -21,12 +21,12 @@ SHOWN_LINES: Final = 5
 
 def told(remarks: Iterable[Remark], say: Texts) -> Sequence[str]:
     """Return a translated message for each note or error."""
-    return [_sentence(remark, say) for remark in remarks]
+    return [_translate(remark, say) for remark in remarks]
 
 
 def refused(invalid: ListInvalid, say: Texts) -> str:
     """Return the translated reason why a file could not be imported."""
-    return _sentence(invalid.remark, say)
+    return _translate(invalid.remark, say)
 
 
 def held(columns: Iterable[Column], say: Texts) -> Sequence[tuple[str, str]]:
@@ -58,9 +58,9 @@ def _rooms(result: Result | Res, say: Texts) -> str:
     return shortened(rooms_now(result), TO) or say("wishes.nothing")
 
 
-def _sentence(remark: Remark, say: Texts) -> str:
+def _translate(remark: Remark, say: Texts) -> str:
     known = say.table("lists.holds")
-    a, b, c = [*(known.get(one, one) for one in remark.about), "", "", ""][:3]
+    a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
     sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)
     if remark.lines:
         lines = ", ".join(map(str, remark.lines[:SHOWN_LINES])) + ("…" if len(remark.lines) > SHOWN_LINES else "")

@@ -49,7 +49,10 @@ class Listed:
 
 def own_faculties(config: ClusterConfig, person: Person | None) -> dict[int, str]:
     """Return the names, by id, of the faculties for which the user may request rooms."""
-    return {one.id: one.name for one in config.faculties if person and person.may_be(principals.program(one.id))}
+    return {
+        faculty.id: faculty.name for faculty in config.faculties
+        if person and person.may_be(principals.program(faculty.id))
+    }
 
 
 def trials_of(
@@ -57,7 +60,7 @@ def trials_of(
 ) -> Sequence[Trial] | None:
     """Dry-run the requests against the current state in a child process. Return None if no local log is readable."""
     try:
-        rehearse = partial(_rehearsal, config, wishes, term, replaces, changed)
+        rehearse = partial(_dry_run, config, wishes, term, replaces, changed)
         child = Child(place_of(logs_here(config)), rehearse, afresh=True)
     except Stopped:
         return None
@@ -69,7 +72,7 @@ def trials_of(
         child.close()
 
 
-def _rehearsal(
+def _dry_run(
     config: ClusterConfig, wishes: Sequence[Wish], term: str, replaces: bool, changed: str | None
 ) -> Iterator[Sequence[Trial]]:
     state = read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]))

@@ -66,19 +66,19 @@ def routes(follower: Follower, plans: Plans, proofs: Proofs) -> Sequence[BaseRou
 
     async def log(request: Request) -> Response:
         proofs.renew()
-        asked, say, last = request.query_params, texts_in(request), follower.chronicle.seq
-        kind, faculty_id = asked.get("tipo", ""), asked.get("facultad", "")
+        params, say, last = request.query_params, texts_in(request), follower.chronicle.seq
+        kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
         faculties = dict(sorted(follower.chronicle.faculties.items(), key=lambda item: item[1]))
         events = follower.log.events(
-            types=KINDS.get(kind), before=_number(asked.get("antes", "")), limit=EVENTS + 1,
+            types=KINDS.get(kind), before=_number(params.get("antes", "")), limit=EVENTS + 1,
             faculty_ids=None if _number(faculty_id) not in faculties else {int(faculty_id)},
         )  # fmt: skip
-        seq = _event_number(asked.get("evento", str(last)), last, say)
+        seq = _event_number(params.get("evento", str(last)), last, say)
         return page(
             request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, kind=kind, faculties=faculties,
-            faculty_id=faculty_id, events=[_told(event, follower, say) for event in events[:EVENTS]],
-            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(asked),
-            after=await _moment(seq, follower, plans, say) if seq else None,
+            faculty_id=faculty_id, events=[_describe(event, follower, say) for event in events[:EVENTS]],
+            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(params),
+            after=await _map_at_event(seq, follower, plans, say) if seq else None,
             proof=proofs.worst(), is_proving=proofs.is_proving, verify_command=_verify_command(proofs),
         )  # fmt: skip
 
@@ -86,10 +86,12 @@ def routes(follower: Follower, plans: Plans, proofs: Proofs) -> Sequence[BaseRou
         """Download the old and new room of each request that a correction moved."""
         say = texts_in(request)
         seq = _event_number(request.query_params.get("evento", ""), follower.chronicle.seq, say)
-        stories = [story for one in follower.log.moved(seq) if (story := follower.requests.story(one)) is not None]
+        stories = [
+            story for number in follower.log.moved(seq) if (story := follower.requests.story(number)) is not None
+        ]
         rows = [
-            (story.program, story.group, hours_in_words(story.hours, say), story.faculty, one.room, one.to or "")
-            for story in stories for one in story.corrections if one.seq == seq
+            (story.program, story.group, hours_in_words(story.hours, say), story.faculty, move.room, move.to or "")
+            for story in stories for move in story.corrections if move.seq == seq
         ]  # fmt: skip
         return file_of(f"{say('log.moves')} {seq}", request.url.path, [say(key) for key in MOVES_HEADS], rows)
 
@@ -111,13 +113,13 @@ def _event_number(text: str, last: int, say: Texts) -> int:
     return seq
 
 
-def _address(asked: Mapping[str, str]) -> str:
+def _address(params: Mapping[str, str]) -> str:
     """Return a URL prefix that preserves the current filters, ready for more parameters."""
-    kept = {name: asked[name] for name in ("tipo", "facultad") if asked.get(name)}
-    return f"{PATH}?{urlencode(kept)}&" if kept else f"{PATH}?"
+    filters = {name: params[name] for name in ("tipo", "facultad") if params.get(name)}
+    return f"{PATH}?{urlencode(filters)}&" if filters else f"{PATH}?"
 
 
-def _told(event: LogEvent, follower: Follower, say: Texts) -> Told:
+def _describe(event: LogEvent, follower: Follower, say: Texts) -> Told:
     return Told(event, what(event, follower, say), who(event.actor, follower, say))
 
 
@@ -126,13 +128,13 @@ def _verify_command(proofs: Proofs) -> str | None:
     return None if worst is None else pasteable_command("log verify", (worst.log,))
 
 
-async def _moment(seq: int, follower: Follower, plans: Plans, say: Texts) -> Moment:
+async def _map_at_event(seq: int, follower: Follower, plans: Plans, say: Texts) -> Moment:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
-    told, digest, term = _told(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
+    described, digest, term = _describe(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
     if term is None:
-        return Moment(told, digest, None, (), (), ())
-    before = {one.room.id: one.state for one in follower.campus.rooms(term, seq - 1)}
+        return Moment(described, digest, None, (), (), ())
+    before = {cell.room.id: cell.state for cell in follower.campus.rooms(term, seq - 1)}
     plan = plans.plan(term, seq)
     changes = Counter(
         f"log.became.{cell.state}" if cell.room.id in before else "log.opened"
@@ -149,7 +151,7 @@ async def _moment(seq: int, follower: Follower, plans: Plans, say: Texts) -> Mom
     if story is not None and story.hours and event.type != DENIED:
         changed |= set(story.rooms)
         sentences = [say("log.by_hour", rooms=shortened(story.rooms, TO))]
-    return Moment(told, digest, term, drawn(plan, say), changed, sentences, bool(moves))
+    return Moment(described, digest, term, drawn(plan, say), changed, sentences, bool(moves))
 
 
 def _term_of(event: LogEvent, follower: Follower) -> str | None:

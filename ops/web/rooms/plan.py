@@ -121,8 +121,11 @@ class Plans:
         closed_seq, stories = self._follower.chronicle.terms[plan.term].closed_seq, self._follower.requests.story
         tenants = self._follower.campus.tenants(plan.term, closed_seq and closed_seq - 1)
         return {
-            room: [story for one in those if do_meet(one.hours, plan.hours) and (story := stories(one.request))]
-            for room, those in tenants.items()
+            room: [
+                story for tenant in occupants
+                if do_meet(tenant.hours, plan.hours) and (story := stories(tenant.request))
+            ]
+            for room, occupants in tenants.items()
         }
 
     def has_sample_rooms(self, term: str) -> bool:
@@ -143,31 +146,31 @@ class Plans:
         runs = []
         for (state, request, is_mobile), alike in groupby(rooms, key=itemgetter(*_LOOK)):
             runs.append([len(list(alike)), state, is_mobile, ", ".join(self._owner(request) or ())])
-        counts = Counter((one.state, one.room.kind) for one in rooms)
-        summaries = {language: _left(counts, texts_of(language)) for language in LANGUAGES}
+        counts = Counter((room.state, room.room.kind) for room in rooms)
+        summaries = {language: _headline(counts, texts_of(language)) for language in LANGUAGES}
         return {"about": f"campus/{term}", "runs": runs, "summary": summaries}
 
     def _rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
         closed_seq = self._follower.chronicle.terms[term].closed_seq
         rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours)
-        return [one._replace(state=SHARED) if self._is_shared(one) else one for one in rooms] if hours else rooms
+        return [room._replace(state=SHARED) if self._is_shared(room) else room for room in rooms] if hours else rooms
 
-    def _is_shared(self, one: RoomState) -> bool:
-        past = self._follower.chronicle
-        row = past.row_of(one.request) if one.state == TAKEN and one.request is not None else None
-        return row is not None and bool(past.hours(row))
+    def _is_shared(self, room: RoomState) -> bool:
+        history = self._follower.chronicle
+        row = history.row_of(room.request) if room.state == TAKEN and room.request is not None else None
+        return row is not None and bool(history.hours(row))
 
     def _cells(self, rooms: Sequence[RoomState]) -> Sequence[Cell]:
-        owners = {number: self._owner(number) for number in {one.request for one in rooms}}
-        return [Cell(one.room, one.state, one.mobile, owners[one.request], one.request) for one in rooms]
+        owners = {number: self._owner(number) for number in {room.request for room in rooms}}
+        return [Cell(room.room, room.state, room.mobile, owners[room.request], room.request) for room in rooms]
 
     def _owner(self, number: int | None) -> Owner | None:
-        past = self._follower.chronicle
-        row = None if number is None else past.row_of(number)
+        history = self._follower.chronicle
+        row = None if number is None else history.row_of(number)
         if row is None:
             return None
-        return Owner(past.program_of(row), past.faculties[past.asker_of(row).faculty_id])
+        return Owner(history.program_of(row), history.faculties[history.asker_of(row).faculty_id])
 
 
 class Drawn(NamedTuple):
@@ -246,15 +249,15 @@ def _title(cell: Cell, say: Texts) -> tuple[str, str]:
 
 def summary(plan: Plan, say: Texts) -> Markup:
     """Return the headline that counts the free rooms, mentioning the searched times if there are any."""
-    counts = Counter((one.state, one.room.kind) for one in plan.cells)
+    counts = Counter((cell.state, cell.room.kind) for cell in plan.cells)
     if not plan.hours:
-        return _left(counts, say)
-    free = _left({key: count for key, count in counts.items() if key[0] != SHARED}, say)
+        return _headline(counts, say)
+    free = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, say)
     key = "rooms.in_weeks" if weeks_in(plan.hours) else "rooms.then"
     return say.html(key, when=hours_in_words(plan.hours, say), summary=free)
 
 
-def _left(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
+def _headline(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
     """Build the headline from room counts keyed by state and kind."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
     held = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)

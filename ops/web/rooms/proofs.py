@@ -53,8 +53,8 @@ class Proofs:
         self._servers = config.servers
         self._on_proof: Callable[[], None] = lambda: None
         self._proofs: Sequence[Proof] = ()
-        self._proven_s = float("-inf")
-        self._proving: asyncio.Task[None] | None = None
+        self._verified_s = float("-inf")
+        self._task: asyncio.Task[None] | None = None
 
     def start(self, on_proof: Callable[[], None]) -> None:
         """Set the callback that is called after each verification."""
@@ -62,14 +62,14 @@ class Proofs:
 
     async def stop(self) -> None:
         """Cancel the running verification, if any."""
-        if self._proving is not None:
-            self._proving.cancel()
-            await asyncio.wait([self._proving])
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
 
     @property
     def is_proving(self) -> bool:
         """Whether a verification is running."""
-        return self._proving is not None and not self._proving.done()
+        return self._task is not None and not self._task.done()
 
     def worst(self) -> Proof | None:
         """Return the worst result across all logs, or None if there is no result yet."""
@@ -77,28 +77,28 @@ class Proofs:
 
     def renew(self, *, now: bool = False) -> None:
         """Start a verification if the last result is stale or `now` is set, unless one is already running."""
-        if not self.is_proving and (now or time.monotonic() - self._proven_s > AGAIN_AFTER_S):
-            self._proving = asyncio.create_task(self._prove())
+        if not self.is_proving and (now or time.monotonic() - self._verified_s > AGAIN_AFTER_S):
+            self._task = asyncio.create_task(self._verify_all())
 
-    async def _prove(self) -> None:
+    async def _verify_all(self) -> None:
         here = [server for server in self._servers if (server.data / DATA_FILE).exists()]
-        self._proofs = [await _proof_of(server) for server in here]
-        self._proven_s = time.monotonic()
-        self._proving = None
+        self._proofs = [await _verify_log(server) for server in here]
+        self._verified_s = time.monotonic()
+        self._task = None
         self._on_proof()
 
 
-async def _proof_of(server: ServerConfig) -> Proof:
+async def _verify_log(server: ServerConfig) -> Proof:
     at_us = time.time_ns() // 1_000
-    said, exit_code = await _verified(server.data)
-    verdict = {OK: SIGNED, INTEGRITY: ALTERED if said else DAMAGED}.get(exit_code, UNSHOWN)
-    if verdict == SIGNED and not said["signed_seq"] and said["events"]:
+    report, exit_code = await _run_verify(server.data)
+    verdict = {OK: SIGNED, INTEGRITY: ALTERED if report else DAMAGED}.get(exit_code, UNSHOWN)
+    if verdict == SIGNED and not report["signed_seq"] and report["events"]:
         verdict = UNSIGNED
-    first_seq, last_seq = said.get("altered") or (0, 0)
-    return Proof(server.name, server.data, at_us, verdict, said.get("signed_seq", 0), first_seq, last_seq)
+    first_seq, last_seq = report.get("altered") or (0, 0)
+    return Proof(server.name, server.data, at_us, verdict, report.get("signed_seq", 0), first_seq, last_seq)
 
 
-async def _verified(data_dir: Path) -> tuple[dict[str, Any], int]:
+async def _run_verify(data_dir: Path) -> tuple[dict[str, Any], int]:
     """Run `aulario log verify` and return its JSON output (empty if the log is unreadable) and exit status."""
     root = str(Path(ops.__file__).resolve().parents[1])
     process = await asyncio.create_subprocess_exec(

@@ -18,18 +18,18 @@ class Pulse:
 
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
-        self._asking = asyncio.Lock()
-        self._asked_s = float("-inf")
+        self._lock = asyncio.Lock()
+        self._polled_s = float("-inf")
         self._answers: Mapping[str, Any] = {}
         self._seen_us: dict[str, int] = {}
 
     async def observed(self) -> Observed:
         """Return the status of all processes, refreshing it if it is more than a second old."""
-        async with self._asking:
-            if time.monotonic() - self._asked_s >= EVERY_S:
+        async with self._lock:
+            if time.monotonic() - self._polled_s >= EVERY_S:
                 self._answers = await asyncio.to_thread(observe, self._config)
-                self._asked_s, now_us = time.monotonic(), time.time_ns() // 1_000
-                self._seen_us |= {label(one): now_us for one in processes_in(self._answers) if one["alive"]}
+                self._polled_s, now_us = time.monotonic(), time.time_ns() // 1_000
+                self._seen_us |= {label(process): now_us for process in processes_in(self._answers) if process["alive"]}
         return Observed(self._answers, dict(self._seen_us))
 
 

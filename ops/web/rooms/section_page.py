@@ -98,7 +98,10 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
 
 def former_in_words(former: Sequence[Former], say: Texts) -> str:
     """Describe the rooms and times that a section has now, which its changed row may replace."""
-    return "; ".join(f"{shortened(tuple(one.rooms), TO)} {unbroken(hours_in_words(one.hours, say))}" for one in former)
+    return "; ".join(
+        f"{shortened(tuple(allocation.rooms), TO)} {unbroken(hours_in_words(allocation.hours, say))}"
+        for allocation in former
+    )
 
 
 def titles(columns: Sequence[Column], *holds: str) -> str:
@@ -121,11 +124,11 @@ def section_page(
         if sending:
             result = sending.results.get(wish.transaction_id)
         stories = follower.requests.with_id(wish.transaction_id) if is_known or sending else ()
-        number = next((one.number for one in stories if one.faculty_id == wish.faculty_id), None)
+        number = next((story.number for story in stories if story.faculty_id == wish.faculty_id), None)
         typed = found.typed[asked.transaction_id]
         row = section_row(wish, typed, result, rooms, say, is_known=is_known, request=number)
         if row.why and trial and trial.former and listed.replaces:
-            lost = shortened([room for one in trial.former for room in one.rooms], TO)
+            lost = shortened([room for allocation in trial.former for room in allocation.rooms], TO)
             row = row._replace(why=f"{row.why} {say('sections.loses', rooms=lost)}")
         rows.append(row)
     changed = {
@@ -147,6 +150,6 @@ def section_page(
         left_out=[left_out_row(row, say) for row in found.left_out], notes=told(notes.all(), say),
         new=sum(not row.is_known for row in rows), done=len(sending.results) if sending else 0,
         halted=why_halted(sending, say) if sending and sending.is_halted else (),
-        no_keys=", ".join({config.faculty(one.faculty_id).name: None for one in listed.wishes
-                           if one.faculty_id not in own}),
+        no_keys=", ".join({config.faculty(wish.faculty_id).name: None for wish in listed.wishes
+                           if wish.faculty_id not in own}),
     )  # fmt: skip

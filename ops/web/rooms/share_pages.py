@@ -78,11 +78,11 @@ def _heads(say: Texts) -> Sequence[str]:
 
 def _shares(uses: Uses) -> Sequence[Sequence[str | int]]:
     """Count each faculty's rooms, in total and by kind, with the largest total first."""
-    had = {(one.faculty, one.room.id, _kind(one)) for one in uses.stays if one.faculty is not None}
+    rooms = {(stay.faculty, stay.room.id, _kind(stay)) for stay in uses.stays if stay.faculty is not None}
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
-    for faculty, _, kind in had:
+    for faculty, _, kind in rooms:
         counts[faculty][kind] += 1
-    most_first = sorted(counts.items(), key=lambda one: (-one[1].total(), one[0]))
+    most_first = sorted(counts.items(), key=lambda item: (-item[1].total(), item[0]))
     return [(faculty, count.total(), *(count[kind] for kind in KINDS)) for faculty, count in most_first]
 
 

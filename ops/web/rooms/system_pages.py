@@ -65,13 +65,13 @@ def _rows(observed: Observed, say: Texts) -> Iterator[Row]:
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
-    for one in servers:
-        role = "serves" if one["active"] else "copies" if one["name"] in copies else "catches_up"
-        role = role if one["alive"] else "silent"
-        lag = None if head_seq is None or one["seq"] is None else max(0, head_seq - one["seq"])
+    for node in servers:
+        role = "serves" if node["active"] else "copies" if node["name"] in copies else "catches_up"
+        role = role if node["alive"] else "silent"
+        lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield Row(
-            say("system.server", name=one["name"]), one["alive"], say(f"system.roles.{role}"),
-            one["epoch"], one["seq"], lag, seen_us.get(label(one)), has_log=True,
+            say("system.server", name=node["name"]), node["alive"], say(f"system.roles.{role}"),
+            node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
         )  # fmt: skip
     if witness := answers.get("witness"):
         names = say("system.names", server=witness["primary"]) if witness["alive"] else say("system.roles.silent")
@@ -82,15 +82,15 @@ def _rows(observed: Observed, say: Texts) -> Iterator[Row]:
 def _faculties(faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Texts) -> Iterator[Row]:
     """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
 
-    def followed(one: Mapping[str, Any]) -> tuple[str, int]:
-        return one["follows"] or "", one["epoch"] or 0
+    def followed(faculty: Mapping[str, Any]) -> tuple[str, int]:
+        return faculty["follows"] or "", faculty["epoch"] or 0
 
-    alive = sorted((one for one in faculties if one["alive"]), key=followed)
-    for (server, epoch), ones in groupby(alive, key=followed):
-        labels = [label(one) for one in ones]
+    alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed)
+    for (server, epoch), group in groupby(alive, key=followed):
+        labels = [label(faculty) for faculty in group]
         role = say("system.follow", server=server) if server else say("system.follow_nobody")
         seen = min(seen_us[name] for name in labels)
         yield Row(say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, seen)
-    for one in faculties:
-        if not one["alive"]:
-            yield Row(one["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(one)))
+    for faculty in faculties:
+        if not faculty["alive"]:
+            yield Row(faculty["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(faculty)))

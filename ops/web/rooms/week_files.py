@@ -31,7 +31,7 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
 
     def asked(request: Request) -> tuple[str, Sequence[Meeting]]:
         """Return the file name and the meetings for the room, program, building or whole term in the query string."""
-        plan, wanted = asked_plan(request, plans), {one: request.query_params.get(one) or None for one in ABOUT}
+        plan, wanted = asked_plan(request, plans), {name: request.query_params.get(name) or None for name in ABOUT}
         meetings = week_of(
             follower.chronicle, plan.term, room=wanted[ROOM], building=wanted[BUILDING], program=wanted[PROGRAM]
         ) if plan.has_begun else ()  # fmt: skip
@@ -45,7 +45,7 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     async def table(request: Request) -> Response:
         name, meetings = asked(request)
         heads = [texts_in(request)(key) for key in HEADS]
-        return file_of(name, request.url.path, heads, [[*row_of(one).values()] for one in meetings])
+        return file_of(name, request.url.path, heads, [[*row_of(meeting).values()] for meeting in meetings])
 
     async def calendar(request: Request) -> Response:
         name, meetings = asked(request)

@@ -82,38 +82,38 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Blo
     `meetings` must be sorted; an all-week one fills the column.
     """
     at = start
-    for together in _coinciding(meetings):
-        first, last = max(together[0].start, start), min(max(one.end for one in together), end)
+    for overlapping in _overlapping_groups(meetings):
+        first, last = max(overlapping[0].start, start), min(max(meeting.end for meeting in overlapping), end)
         if first > at:
             yield Block(at, first)
-        if len(together) == 1:
-            yield Block(first, last, together[0])
+        if len(overlapping) == 1:
+            yield Block(first, last, overlapping[0])
         else:
-            yield Block(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(together)])
+            yield Block(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping)])
         at = last
     if at < end:
         yield Block(at, end)
 
 
-def _coinciding(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
+def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
     """Split sorted meetings into groups that overlap."""
-    together: list[Meeting] = []
-    for one in meetings:
-        if together and one.start >= max(other.end for other in together):
-            yield together
-            together = []
-        together.append(one)
-    if together:
-        yield together
+    overlapping: list[Meeting] = []
+    for meeting in meetings:
+        if overlapping and meeting.start >= max(other.end for other in overlapping):
+            yield overlapping
+            overlapping = []
+        overlapping.append(meeting)
+    if overlapping:
+        yield overlapping
 
 
-def _lanes(together: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
+def _lanes(overlapping: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
     """Distribute overlapping meetings over as few lanes as possible."""
     lanes: list[list[Meeting]] = []
-    for one in together:
-        lane = next((lane for lane in lanes if lane[-1].end <= one.start), None)
+    for meeting in overlapping:
+        lane = next((lane for lane in lanes if lane[-1].end <= meeting.start), None)
         if lane is None:
-            lanes.append([one])
+            lanes.append([meeting])
         else:
-            lane.append(one)
+            lane.append(meeting)
     return lanes

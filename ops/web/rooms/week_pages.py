@@ -61,40 +61,40 @@ class Sheet(NamedTuple):
 
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     """Return the route of the timetable page."""
-    past = follower.chronicle
+    history = follower.chronicle
 
     def found(request: Request, plan: Plan, typed: str) -> Response:
         """Redirect to the timetable with this name, or suggest names that contain it."""
         rooms = [cell.room for cell in plan.cells]
         names = {
             ROOM: [room.id for room in rooms],
-            PROGRAM: programs_in(past, plan.term),
+            PROGRAM: programs_in(history, plan.term),
             BUILDING: dict.fromkeys(room.building for room in rooms),
         }
-        every = [(about, name) for about, those in names.items() for name in those]
+        every = [(about, name) for about, candidates in names.items() for name in candidates]
         exact = next(((about, name) for about, name in every if plain(name) == plain(typed)), None)
         if exact is not None:
             return RedirectResponse(f"{PATH}?{_address(plan, plans, *exact)}", 303)
-        near = [
+        suggestions = [
             (name, _address(plan, plans, about, name)) for about, name in every
             if (plain(typed) in plain(name) if typed else about == BUILDING)
         ]  # fmt: skip
-        return page(request, "rooms/week_search.html", plan=plan, typed=typed, near=near[:NEAR])
+        return page(request, "rooms/week_search.html", plan=plan, typed=typed, near=suggestions[:NEAR])
 
     async def week(request: Request) -> Response:
-        plan, say, asked = asked_plan(request, plans), texts_in(request), request.query_params
-        about = next((name for name in ABOUT if asked.get(name)), None)
+        plan, say, params = asked_plan(request, plans), texts_in(request), request.query_params
+        about = next((name for name in ABOUT if params.get(name)), None)
         if about is None:
-            return found(request, plan, asked.get("de", "").strip())
-        name, now_us = asked[about], time.time_ns() // 1_000
+            return found(request, plan, params.get("de", "").strip())
+        name, now_us = params[about], time.time_ns() // 1_000
         cells = [cell for cell in plan.cells if name == (cell.room.id if about == ROOM else cell.room.building)]
         meetings = week_of(
-            past, plan.term, room=name if about == ROOM else None, building=name if about == BUILDING else None,
+            history, plan.term, room=name if about == ROOM else None, building=name if about == BUILDING else None,
             program=name if about == PROGRAM else None,
         ) if plan.has_begun else ()  # fmt: skip
         if not (meetings if about == PROGRAM else cells):
             raise HTTPException(404, say("week.none_such", name=name))
-        drawn, today = hours_drawn(opening_of(past, plan.term)), local(now_us).weekday()
+        drawn, today = hours_drawn(opening_of(history, plan.term)), local(now_us).weekday()
         shared: dict[str, Any] = {
             "plan": plan, "name": name, "drawn": drawn, "lasting": lasting,
             "address": _address(plan, plans, about, name),
@@ -102,10 +102,10 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
         by_room: dict[str, list[Meeting]] = {cell.room.id: [] for cell in plan.cells}
         for meeting in meetings:
             by_room[meeting.room.id].append(meeting)
-        if about == BUILDING and "hojas" not in asked:
+        if about == BUILDING and "hojas" not in params:
             days = DAYS[: drawn.days]
-            day = days.index(asked["dia"]) if asked.get("dia") in days else min(today, drawn.days - 1)
-            columns = [_room_then(plan, plans, drawn, cell, day, by_room[cell.room.id], say) for cell in cells]
+            day = days.index(params["dia"]) if params.get("dia") in days else min(today, drawn.days - 1)
+            columns = [_room_column(plan, plans, drawn, cell, day, by_room[cell.room.id], say) for cell in cells]
             return page(request, "rooms/week_building.html", columns=columns, day=day, days=days, **shared)
         if about == PROGRAM:
             sheets = [_sheet(plan, drawn, name, meetings, say)]
@@ -128,30 +128,30 @@ def _address(plan: Plan, plans: Plans, about: str, name: str) -> str:
 def _sheet(
     plan: Plan, drawn: Opening, name: str, meetings: Sequence[Meeting], say: Texts, cell: Cell | None = None
 ) -> Sheet:
-    by_hour = [one for one in meetings if one.day is not None]
-    all_week = [one for one in meetings if one.day is None]
+    by_hour = [meeting for meeting in meetings if meeting.day is not None]
+    all_week = [meeting for meeting in meetings if meeting.day is None]
     columns = []
     for day in range(drawn.days):
-        blocks = list(blocks_of((one for one in by_hour if one.day == day), *drawn[:2]))
-        ask = None if cell is None or all_week else _asking(plan, cell, day, say)
+        blocks = list(blocks_of((meeting for meeting in by_hour if meeting.day == day), *drawn[:2]))
+        ask = None if cell is None or all_week else _request_url(plan, cell, day, say)
         columns.append(Column(say.table("days")[DAYS[day]].capitalize(), blocks, ask))
-    had = [one.room.id if cell is None else one.program for one in all_week]
-    groups, rooms = {one.request for one in by_hour}, {one.room.id for one in by_hour}
+    all_week_names = [meeting.room.id if cell is None else meeting.program for meeting in all_week]
+    groups, rooms = {meeting.request for meeting in by_hour}, {meeting.room.id for meeting in by_hour}
     minutes = SLOT_MINUTES * len({
-        (one.day, minute) for one in by_hour for minute in range(one.start, one.end, SLOT_MINUTES)
+        (meeting.day, minute) for meeting in by_hour for minute in range(meeting.start, meeting.end, SLOT_MINUTES)
     })  # fmt: skip
-    return Sheet(name, columns, len(groups), minutes, shortened(had, TO) or "", len(rooms), cell)
+    return Sheet(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
 
 
-def _room_then(
+def _room_column(
     plan: Plan, plans: Plans, drawn: Opening, cell: Cell, day: int, meetings: Sequence[Meeting], say: Texts
 ) -> Column:
-    then = [one for one in meetings if one.day in (None, day)]
+    that_day = [meeting for meeting in meetings if meeting.day in (None, day)]
     link = f"{PATH}?{_address(plan, plans, ROOM, cell.room.id)}"
-    return Column(cell.room.id, list(blocks_of(then, *drawn[:2])), _asking(plan, cell, day, say), link)
+    return Column(cell.room.id, list(blocks_of(that_day, *drawn[:2])), _request_url(plan, cell, day, say), link)
 
 
-def _asking(plan: Plan, cell: Cell, day: int, say: Texts) -> str | None:
+def _request_url(plan: Plan, cell: Cell, day: int, say: Texts) -> str | None:
     """Return the URL of the request form (`ops.web.rooms.ask_pages`) for a room and day, with the times left open."""
     if plan.is_over or cell.state == CLOSED:
         return None

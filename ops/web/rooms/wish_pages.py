@@ -71,7 +71,7 @@ def routes(
     config: ClusterConfig, directory: Path, follower: Follower, plans: Plans, uploads: Uploads[Listed]
 ) -> Sequence[BaseRoute]:
     """Return the routes of the import pages."""
-    faculties = {one.id: one.name for one in config.faculties}
+    faculties = {faculty.id: faculty.name for faculty in config.faculties}
 
     async def form(request: Request, status: int = 200, **more: object) -> Response:
         shown = {
@@ -83,23 +83,23 @@ def routes(
 
     async def look(request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
-        given, say = await form_of(request), texts_in(request)
-        file, term, faculty = given.get("archivo"), str(given.get("periodo", "")), str(given.get("facultad", ""))
+        fields, say = await form_of(request), texts_in(request)
+        file, term, faculty = fields.get("archivo"), str(fields.get("periodo", "")), str(fields.get("facultad", ""))
         term = term if term in plans.terms() else plans.usual
         if not isinstance(file, UploadFile) or not file.filename:
             return await form(request, 400, error=say("lists.no_file"))
-        columns, own = str(given.get("columnas", "")) or None, int(faculty) if faculty in map(str, faculties) else None
-        sheets, first_day = sheets_in(given), _day(str(given.get("desde", "")))
+        columns, own = str(fields.get("columnas", "")) or None, int(faculty) if faculty in map(str, faculties) else None
+        sheets, first_day = sheets_in(fields), _day(str(fields.get("desde", "")))
         read = partial(
             read_wishes, await file.read(), term, faculties, faculty_id=own, columns=columns, sheets=sheets,
-            apart="aparte" in given, first_day=first_day,
+            apart="aparte" in fields, first_day=first_day,
         )  # fmt: skip
         try:
             found = await run_in_threadpool(read)
         except ListInvalid as invalid:
             return await form(
                 request, 400, error=f"{file.filename}: {refused(invalid, say)}", columns=invalid.columns,
-                sheets=sheets, first_day=first_day, term=term, faculty_id=own, apart="aparte" in given,
+                sheets=sheets, first_day=first_day, term=term, faculty_id=own, apart="aparte" in fields,
             )  # fmt: skip
         trials = None
         if found.wishes and not found.problems:
@@ -119,7 +119,7 @@ def routes(
             request, "rooms/wish_list.html", listed=listed, rows=rows, columns=held(listed.found.columns, say),
             notes=told(listed.found.notes, say), problems=told(listed.found.problems, say), alike=alike,
             without=sum(row.why is not None for row in rows), new=sum(not row.is_known for row in rows),
-            no_keys=", ".join(faculties[one] for one in asked - own.keys()),
+            no_keys=", ".join(faculties[faculty_id] for faculty_id in asked - own.keys()),
             done=len(listed.sending.results) if listed.sending else 0,
             halted=why_halted(listed.sending, say) if listed.sending and listed.sending.is_halted else (),
         )  # fmt: skip
@@ -196,7 +196,7 @@ def _rows(listed: Listed, faculties: dict[int, str], follower: Follower, say: Te
         is_known = trial is not None and trial.is_known and listed.sending is None
         asked = asked_in_words(say, wish.classrooms, wish.labs, wish.fit)
         stories = follower.requests.with_id(wish.transaction_id) if is_known or listed.sending else ()
-        story = next((one for one in stories if one.faculty_id == wish.faculty_id), None)
+        story = next((found for found in stories if found.faculty_id == wish.faculty_id), None)
         gets = why = None
         if result is not None and result.status == ACCEPTED:
             gets = shortened(story.rooms if story else rooms_now(result), TO)
