@@ -6,6 +6,7 @@ Replies identify rooms by id rather than by position, so they can be encoded wit
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
 from projections.rooms.catalog_rows import Room
@@ -39,14 +40,17 @@ BUSY: Final = "BUSY"
 LIMIT_REACHED: Final = "LIMIT_REACHED"
 """A quota has been reached. Retrying does not help until a registrar or operator intervenes."""
 
-# Codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM; docs/clients.md lists their values.
-NO_OTHER_ROOM: Final = "NO_OTHER_ROOM"
-ROOM_TAKEN: Final = "ROOM_TAKEN"
-ROOM_MUST_STAY: Final = "ROOM_MUST_STAY"
-UNKNOWN_LABEL: Final = "UNKNOWN_LABEL"
-TOO_FEW_SEATS: Final = "TOO_FEW_SEATS"
-
 ReasonValues: TypeAlias = Mapping[str, str | int | Sequence[str]]
+
+
+class ReasonCode(StrEnum):
+    """The codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM; docs/clients.md lists their values."""
+
+    NO_OTHER_ROOM = "NO_OTHER_ROOM"
+    ROOM_TAKEN = "ROOM_TAKEN"
+    ROOM_MUST_STAY = "ROOM_MUST_STAY"
+    UNKNOWN_LABEL = "UNKNOWN_LABEL"
+    TOO_FEW_SEATS = "TOO_FEW_SEATS"
 
 
 class DetailedReason(str):
@@ -63,7 +67,7 @@ class DetailedReason(str):
     def of(cls, text: str, code: str, values: ReasonValues) -> DetailedReason:
         """Attach a code and values to `text`."""
         reason = cls(text)
-        reason.code, reason.values = code, values
+        reason.code, reason.values = str(code), values
         return reason
 
 

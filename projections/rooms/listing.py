@@ -13,7 +13,7 @@ from es.names import is_name
 from projections.rooms import commands, events
 from projections.rooms.capacity import Lack, lack_for_list
 from projections.rooms.catalog import Catalog, CatalogInvalid
-from projections.rooms.commands import DetailedReason, Done, OpenTerm, Result
+from projections.rooms.commands import DetailedReason, Done, OpenTerm, ReasonCode, Result
 from projections.rooms.decide import Settings, adopting, bad_name_result, invalid, opening
 from projections.rooms.events import event_of
 from projections.rooms.fields import cut, term_reason
@@ -104,7 +104,7 @@ def _must_stay(
     question = "" if now is None else f". Is {now} the room {room}?"
     program = _program(state, allocation)
     text = cut(f"room {room} must stay as it is in the list: {allocation.verb} {program}{question}")
-    return DetailedReason.of(text, commands.ROOM_MUST_STAY, {"room": room, "program": program})
+    return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
 def _sample_refusal(

@@ -6,7 +6,7 @@ from itertools import accumulate
 
 from projections.rooms.best_fit import index_of, suited
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, positions_in
-from projections.rooms.commands import TOO_FEW_SEATS, UNKNOWN_LABEL, DetailedReason, ReasonValues
+from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.fields import cut, term_reason
 from projections.rooms.fit import Fit
 from projections.rooms.limits import TEXT_CHARS_MAX
@@ -36,7 +36,7 @@ def _unknown_label(catalog: Catalog, label: str) -> str:
     listed = sum(chars <= TEXT_CHARS_MAX for chars in accumulate(map(len, labels)))
     values: ReasonValues = {"label": label, "labels": labels[:listed], "more": len(labels) - listed}
     text = term_reason("no room has the label", label, "in this term; there are", labels)
-    return DetailedReason.of(text, UNKNOWN_LABEL, values)
+    return DetailedReason.of(text, ReasonCode.UNKNOWN_LABEL, values)
 
 
 def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Fit) -> str:
@@ -48,4 +48,4 @@ def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Fit) -> str:
     if not largest:
         return cut(f"no {which} has {fit.seats} seats; the room list gives no capacities")
     text = cut(f"no {which} has {fit.seats} seats; the largest has {largest}")
-    return DetailedReason.of(text, TOO_FEW_SEATS, {"seats": fit.seats, "largest": largest})
+    return DetailedReason.of(text, ReasonCode.TOO_FEW_SEATS, {"seats": fit.seats, "largest": largest})

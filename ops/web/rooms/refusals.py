@@ -16,22 +16,23 @@ from starlette.responses import RedirectResponse, Response
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words
 from ops.web.texts import Texts
-from projections.rooms import commands
-from projections.rooms.commands import DetailedReason, ReasonValues
+from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.hours import hours_of, in_weeks
 from projections.rooms.weeks import weeks_of
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
 _LEGACY_PATTERNS: Final = {
-    commands.NO_OTHER_ROOM: (
+    ReasonCode.NO_OTHER_ROOM: (
         r"no other room(?: with .+)? is free(?: at (?P<hours>.+?)(?: in weeks (?P<weeks>.+?))?)?"
         r" for (?P<program>.+) instead of (?P<room>.+)"
     ),
-    commands.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
-    commands.ROOM_MUST_STAY: rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?",
-    commands.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
-    commands.TOO_FEW_SEATS: (
+    ReasonCode.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
+    ReasonCode.ROOM_MUST_STAY: (
+        rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?"
+    ),
+    ReasonCode.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
+    ReasonCode.TOO_FEW_SEATS: (
         r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
     ),
 }
@@ -62,20 +63,20 @@ def _legacy_values(match: re.Match[str]) -> ReasonValues:
 def _translate(code: str, values: ReasonValues, say: Texts) -> str:
     """Return the message for a reason code, or "" if the code is unknown or its values are unusable."""
     match code, values:
-        case commands.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
             return say("details.no_other", program=program, room=room)
-        case commands.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
             with suppress(ValueError):
                 when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), say)
                 return say("details.no_other_then", program=program, room=room, when=when)
-        case commands.ROOM_TAKEN, {"room": room, "program": program}:
+        case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return say("details.not_free", room=room, program=program)
-        case commands.ROOM_MUST_STAY, {"room": room, "program": program}:
+        case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
             return say("details.must_stay", room=room, program=program)
-        case commands.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
+        case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
             shown = [*labels, "…"] if values.get("more") else labels
             return say("details.no_label", label=label, labels=", ".join(shown))
-        case commands.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
+        case ReasonCode.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
             return say("details.too_small", seats=seats, most=largest)
     return ""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -15,7 +16,7 @@ from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.web.rooms.refusals import in_words
 from ops.web.texts import texts_of
 from projections.rooms.catalog import Catalog, Room
-from projections.rooms.commands import Change, Correct, OpenTerm
+from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
 from projections.rooms.fit import Fit
 from projections.rooms.hours import hours_of
 from projections.rooms.machine import Rooms
@@ -23,6 +24,7 @@ from projections.rooms.weeks import weeks_of
 from tests.unit.nodes.test_faculty_core import Faculty, only
 from tests.unit.rooms.driver import Driver, request
 
+REPOSITORY = next(path for path in Path(__file__).parents if (path / "pyproject.toml").exists())
 TERM, ANA = "2025-2", "operator:ana"
 SPANISH = texts_of("es")
 ROOMS = Room("A1", "classroom", "A", 60, ("piano",)), Room("A2", "classroom", "A", 40, ("proyector",))
@@ -119,6 +121,14 @@ def test_a_worker_process_encodes_the_code_and_values(encoding, command, code, v
     job = jobs.unpack(jobs.pack([jobs.tagged(reply(allocated(), command))]))
     reason = received(jobs.encode_job(encoding.value, job)).reason
     assert (reason.code, reason.values) == (code, values)
+
+
+def test_every_reason_code_is_documented_with_its_values():
+    page = (REPOSITORY / "docs" / "clients.md").read_text(encoding="utf-8")
+    assert {code for _, code, _, _ in REFUSALS} == set(ReasonCode)
+    for _, code, values, _ in REFUSALS:
+        [row] = (line for line in page.splitlines() if line.startswith(f"| `{code}` |"))
+        assert [name for name in values if f"`{name}`" not in row.split("|")[4]] == []
 
 
 def test_a_faculty_forwards_the_code_and_values_to_a_repeated_request_too():
