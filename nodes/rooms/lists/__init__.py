@@ -1,1 +1,1 @@
-"""Reads lists of rooms and of requests from spreadsheets and CSV files, as universities keep them."""
+"""Import rooms, requests and course sections from spreadsheets and CSV files."""

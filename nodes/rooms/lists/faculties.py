@@ -1,4 +1,4 @@
-"""Faculties by the names that lists give them: a number or a name, with or without *Facultad de*."""
+"""Resolve faculties in import files by id or by name, with or without a prefix such as *Facultad de*."""
 
 from __future__ import annotations
 
@@ -9,36 +9,38 @@ from typing import Final
 from nodes.rooms.lists.cells import labels_in
 from projections.rooms.names import spelling
 
-_KIND: Final = re.compile(
+_PREFIX: Final = re.compile(
     r"^(?:facultad|faculty|faculdade|fakultat|escuela|school|faculte|facolta|facultat)(?: (?:de|des|of|fur|da|do|di))? "
 )
-"""The beginning of a faculty's name that may be left out."""
+"""The optional prefix of a faculty's name."""
 
-_ENDS: Final = re.compile(r"[;|\r\n]")
+_SEPARATORS: Final = re.compile(r"[;|\r\n]")
 
 
 class Faculties:
-    """The faculties of a cluster: `names` by number."""
+    """Look up a cluster's faculties. `names` maps each faculty id to its name."""
 
     def __init__(self, names: Mapping[int, str]) -> None:
         self.names = names
         self._numbers = {str(number): number for number in names}
-        self._numbers |= {_short(name): number for number, name in names.items()}
+        self._numbers |= {_normalize(name): number for number, name in names.items()}
 
     def number(self, text: str) -> int | None:
-        """The number of the faculty with this name; None if there is none."""
-        return self._numbers.get(_short(text))
+        """Return the id of the faculty with this name or id, or None if it is unknown."""
+        return self._numbers.get(_normalize(text))
 
     def numbers(self, text: str) -> tuple[Sequence[int], Sequence[str]]:
-        """The numbers of all faculties in a cell, sorted, and the names that are unknown. Names are separated as labels
-        are, but may contain commas."""
+        """Return the sorted ids of the faculties named in a cell, and the names that are unknown.
+
+        Names use the same separators as labels, but may themselves contain commas.
+        """
         parts: Sequence[str] = [text]
-        for parts in ([text], [part.strip() for part in _ENDS.split(text) if part.strip()], labels_in(text)):
+        for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], labels_in(text)):
             if all(self.number(part) is not None for part in parts):
                 break
         found = {number for part in parts if (number := self.number(part)) is not None}
         return sorted(found), [part for part in parts if self.number(part) is None]
 
 
-def _short(faculty: str) -> str:
-    return _KIND.sub("", spelling(faculty))
+def _normalize(faculty: str) -> str:
+    return _PREFIX.sub("", spelling(faculty))

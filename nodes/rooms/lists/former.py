@@ -1,4 +1,4 @@
-"""Rooms that a group has from rows of a list that were changed after it was sent."""
+"""Find allocations made for rows that have been edited since the file was imported."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from projections.rooms.inventory import Inventory
 from projections.rooms.term import Taker, Term
 
 Group: TypeAlias = tuple[int, int | None, str]
-"""A faculty, a program and a group of it."""
+"""A section, identified by faculty id, program id and section name."""
 
 
 class Former(NamedTuple):
-    """Rooms that a group has by the hour, although its list now asks for something else."""
+    """A section's allocation with meeting times that no longer matches any row of the import file."""
 
     transaction_id: str
     faculty_id: int
@@ -27,22 +27,24 @@ class Former(NamedTuple):
 
 
 def rooms_not_in_list(asked: Container[Taker], inventory: Inventory, term: Term) -> Mapping[Group, Sequence[Former]]:
-    """The rooms that groups have by the hour, without those of the requests that a list `asked`."""
-    found = defaultdict[Group, list[Former]](list)
+    """Return the confirmed allocations with meeting times, by section, except those of the requests in `asked`."""
+    by_section = defaultdict[Group, list[Former]](list)
     for faculty_id, request_id, program_id, positions, is_held, hours in inventory.allocations(term):
         if hours and not is_held and (faculty_id, request_id) not in asked:
-            kept = inventory.finished(faculty_id, request_id)
-            assert kept is not None, "an allocation is remembered until its term is closed"
+            outcome = inventory.finished(faculty_id, request_id)
+            assert outcome is not None, "an allocation's outcome is retained until its term is closed"
             former = Former(transaction_id_of(request_id), faculty_id, hours, term.catalog.names(positions))
-            found[faculty_id, program_id, kept.fit.group].append(former)
-    return dict(found)
+            by_section[faculty_id, program_id, outcome.fit.group].append(former)
+    return dict(by_section)
 
 
 def former_by_wish(former: Sequence[Former], new: Sequence[Wish]) -> Mapping[str, Sequence[Former]]:
-    """The former rooms that each new request of the group replaces, by its id. If there are more of them than new
-    requests, they may come from another list. Then only those at the same time as a new request count: a group cannot
-    be in two rooms at once."""
+    """Return the earlier allocations that each new request of a section replaces, by transaction id.
+
+    If there are more earlier allocations than new requests, some may come from another file. In that case only those
+    that overlap a new request in time are replaced, because a section cannot be in two rooms at once.
+    """
     if len(former) > len(new):
-        fits = [wish.fit or ANY for wish in new]
-        former = [one for one in former if any(fit.group and do_meet(one.hours, fit.times) for fit in fits)]
-    return {wish.transaction_id: own for place, wish in enumerate(new) if (own := former[place :: len(new)])}
+        fits = [request.fit or ANY for request in new]
+        former = [old for old in former if any(fit.group and do_meet(old.hours, fit.times) for fit in fits)]
+    return {request.transaction_id: own for index, request in enumerate(new) if (own := former[index :: len(new)])}

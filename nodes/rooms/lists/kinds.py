@@ -1,4 +1,4 @@
-"""The kind of room for a type in a list: "Sala de cómputo" is a lab, and "Oficina" is left out."""
+"""Classify room types from an import file: "Sala de cómputo" is a lab, and "Oficina" is excluded."""
 
 from __future__ import annotations
 
@@ -25,23 +25,23 @@ _LEFT_OUT_WORDS: Final = word_set(
     "magatzem"
 )
 _ENDS_IN_LEFT_OUT: Final = re.compile(r"[\w ]+ (?:offices?|stores?|storage|toilets?)(?: rooms?)?", re.IGNORECASE)
-"""In English the last word says what a thing is: a lab store is not a lab."""
+"""In English the last word determines the type: a lab store is not a lab."""
 
-_PLAIN: Final = word_set(
+_GENERIC_TYPES: Final = word_set(
     "classroom classrooms aula aulas salon salones horsaal unterrichtsraum "
     "lab labs laboratory laboratories laboratorio laboratorios labor "
     "salle salles aule aules laboratoire laboratoires laboratori laboratoris"
 )
-"""Types that say no more than the kind, so they do not become labels."""
+"""Types that are just a word for classroom or lab, and therefore do not become labels."""
 
-_KNOWN: Final = _LAB_WORDS | _LEFT_OUT_WORDS | _PLAIN
+_KNOWN: Final = _LAB_WORDS | _LEFT_OUT_WORDS | _GENERIC_TYPES
 _LONG_WORDS: Final = sorted(word for word in _KNOWN | {"computer", "computo", "informatica"} if len(word) > 5)
-_SPELLED_WRONG: Final = 0.88
-"""A word with at least this similarity to a known one (by difflib) is probably that word, misspelled."""
+_SIMILARITY_MIN: Final = 0.88
+"""The minimum difflib similarity at which a word is treated as a misspelling of a known word."""
 
 
 def kind_of(type_name: str) -> str:
-    """`classroom`, `lab` or LEFT_OUT, by the first known word of a type. Types without one are classrooms."""
+    """Return `classroom`, `lab` or `LEFT_OUT`, based on the type's first known word. The default is `classroom`."""
     if _ENDS_IN_LEFT_OUT.fullmatch(type_name):
         return LEFT_OUT
     for word in words_in(type_name):
@@ -53,17 +53,20 @@ def kind_of(type_name: str) -> str:
 
 
 def meant_by(type_name: str) -> str | None:
-    """The known word that a type probably misspells; None if it has a known word, or none that is similar."""
+    """Return the known word that a type probably misspells.
+
+    Return None if the type already has a word for a lab or an excluded room, or if no known word is similar.
+    """
     for word in words_in(type_name):
         if word in _LAB_WORDS | _LEFT_OUT_WORDS or word.startswith(_LAB_STEMS):
             return None
-        if word in _PLAIN:
+        if word in _GENERIC_TYPES:
             continue
-        if near := get_close_matches(word, _LONG_WORDS, n=1, cutoff=_SPELLED_WRONG):
+        if near := get_close_matches(word, _LONG_WORDS, n=1, cutoff=_SIMILARITY_MIN):
             return near[0]
     return None
 
 
 def is_plain_kind(type_name: str) -> bool:
-    """Whether a type says no more than the kind."""
-    return spelling(type_name) in _PLAIN
+    """Return whether a type is just a word for classroom or lab."""
+    return spelling(type_name) in _GENERIC_TYPES

@@ -1,4 +1,4 @@
-"""Finds the list in a file: its sheets, what its columns hold, and the rows below its header."""
+"""Detect the table in an import file: its sheets, the fields of its columns, and its data rows."""
 
 from __future__ import annotations
 
@@ -25,27 +25,30 @@ from nodes.rooms.lists.remarks import ListInvalid, Remark, Remarks
 from nodes.rooms.lists.tables import Row, Source, Table, check_length
 from projections.rooms.names import spelling
 
-_POINTED: Final = re.compile(r"\d+\.0")
+_ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 
 
 class Listing(NamedTuple):
-    """What the columns of a table hold, its rows below the header, and notes on how it was understood."""
+    """A table detected in an import file: its columns, its data rows, and notes on how it was interpreted."""
 
     columns: Sequence[Column]
     rows: Sequence[Row]
     notes: Sequence[Remark]
 
     def place(self, holds: str) -> int | None:
-        """The first column that holds this; None if there is none."""
-        return next((place for place, column in enumerate(self.columns) if column.holds == holds), None)
+        """Return the index of the first column for the field `holds`, or None."""
+        return next((index for index, column in enumerate(self.columns) if column.holds == holds), None)
 
     def cell(self, row: Row, holds: str) -> str:
-        """The text in the column that holds this, on one line; empty if there is no such column."""
-        place = self.place(holds)
-        return "" if place is None else cell_at(row, place)
+        """Return the row's text for the field `holds` on one line, or an empty string if there is no such column."""
+        index = self.place(holds)
+        return "" if index is None else cell_at(row, index)
 
     def number(self, row: Row, holds: str, most: int, problems: Remarks) -> int | None:
-        """The number in the column that holds this; None if it is unknown, -1 if there is a problem."""
+        """Return the row's integer for the field `holds`, or None if the cell is empty or a placeholder.
+
+        If the cell is not an integer from 0 to `most`, add an error to `problems` and return -1.
+        """
         text = self.cell(row, holds)
         if says_nothing(text):
             return None
@@ -56,10 +59,10 @@ class Listing(NamedTuple):
         return number
 
     def labels(self, row: Row) -> list[str]:
-        """The labels of a row. A column may name labels, or confirm or deny a single one."""
+        """Return a row's labels, from columns that list labels and from yes/no columns for a single label."""
         found = []
-        for place in self.places(LABELS):
-            label, text = self.columns[place].label, composed("".join(row.cells[place : place + 1]))
+        for index in self.places(LABELS):
+            label, text = self.columns[index].label, composed("".join(row.cells[index : index + 1]))
             if label is None:
                 found += labels_in(text)
             elif not says_no(text.strip()):
@@ -67,35 +70,37 @@ class Listing(NamedTuple):
         return found
 
     def places(self, *held: str) -> Sequence[int]:
-        """The columns that hold any of this."""
-        return [place for place, column in enumerate(self.columns) if column.holds in held]
+        """Return the indexes of the columns for any of the fields in `held`."""
+        return [index for index, column in enumerate(self.columns) if column.holds in held]
 
     def spoiled(self, row: Row, *held: str) -> Sequence[Remark]:
-        """Remarks about cells that do not have the text that was typed: a spreadsheet made a date of it, or a formula
-        has no result."""
+        """Return errors for cells that a spreadsheet converted, such as to a date, or that lack a formula result."""
         found = []
         for holds in held:
-            place = self.place(holds)
-            if place is None:
+            index = self.place(holds)
+            if index is None:
                 continue
-            text = cell_at(row, place)
-            mark = row.marks.get(place, mark_of(text))
+            text = cell_at(row, index)
+            mark = row.marks.get(index, mark_of(text))
             if mark is not None:
                 found.append(Remark(mark, (holds, text), (row.line,), row.sheet))
         return found
 
 
 def find_listing(source: Source, words: Vocabulary, named: str | None, sheets: Sequence[str] = ()) -> Listing:
-    """The list in a file, or in several `sheets` of it together. `named` says what the columns hold, in their order, as
-    in `room,type,-,seats`: `-` passes a column over, and an unknown word is a label. Raises ListInvalid."""
+    """Return the table in a file, or the combined table of the given `sheets`.
+
+    `named` overrides the header with the fields in column order, as in `room,type,-,seats`: `-` ignores a column, and
+    an unknown word is a label. Raise `ListInvalid` if no usable table is found.
+    """
     tables = [_sheet_named(name, source) for name in dict.fromkeys(sheets)]
     if not tables:
-        tables = [max(source.tables, key=lambda table: _fitness(table, header_of(table, words), words))]
-    others = [one.sheet for one in source.tables if one.sheet is not None and one not in tables]
+        tables = [max(source.tables, key=lambda table: _rank_table(table, header_of(table, words), words))]
+    others = [other.sheet for other in source.tables if other.sheet is not None and other not in tables]
     listings = []
     for table in tables:
         try:
-            listings.append(_listing(table, words, named))
+            listings.append(_read_table(table, words, named))
         except ListInvalid as invalid:
             if others or len(tables) > 1:
                 invalid.remark, invalid.sheets = invalid.remark._replace(sheet=table.sheet), others
@@ -111,40 +116,40 @@ def find_listing(source: Source, words: Vocabulary, named: str | None, sheets: S
 
 
 def _sheet_named(name: str, source: Source) -> Table:
-    """The sheet with this name, in any spelling."""
+    """Return the sheet with this name, ignoring case and accents, or raise `ListInvalid`."""
     for table in source.tables:
         if table.sheet is not None and spelling(table.sheet) == spelling(name):
             return table
-    there = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
-    raise ListInvalid(Remark("no_sheet", (repr(name), there or "none")))
+    available = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
+    raise ListInvalid(Remark("no_sheet", (repr(name), available or "none")))
 
 
 def _join_sheets(tables: Sequence[Table], listings: Sequence[Listing]) -> Listing:
-    """The rows of several sheets, with their cells in the order of the first one's columns."""
+    """Concatenate the rows of several sheets, reordering their cells to match the first sheet's columns."""
     columns, rows = [*listings[0].columns], []
     for table, listing in zip(tables, listings, strict=True):
-        places: dict[int, int] = {}
-        for place, column in enumerate(listing.columns):
+        indexes: dict[int, int] = {}
+        for index, column in enumerate(listing.columns):
             if column.holds != PASSED:
-                places[place] = _place_in(columns, column, {*places.values()})
+                indexes[index] = _find_or_add_column(columns, column, {*indexes.values()})
         for row in listing.rows:
-            cells = {places[place]: cell for place, cell in enumerate(row.cells) if place in places}
-            marks = {places[place]: mark for place, mark in row.marks.items() if place in places}
-            rows.append(Row(row.line, [cells.get(place, "") for place in range(len(columns))], marks, table.sheet))
+            cells = {indexes[index]: cell for index, cell in enumerate(row.cells) if index in indexes}
+            marks = {indexes[index]: mark for index, mark in row.marks.items() if index in indexes}
+            rows.append(Row(row.line, [cells.get(index, "") for index in range(len(columns))], marks, table.sheet))
     return Listing(columns, rows, [note for listing in listings for note in listing.notes])
 
 
-def _place_in(columns: list[Column], column: Column, taken: Container[int]) -> int:
-    """The place of a column among those of the first sheet. It is added if that has no such column."""
-    for place, one in enumerate(columns):
-        is_same = one.title == column.title if column.holds == LABELS else True
-        if place not in taken and is_same and one[1:] == column[1:]:
-            return place
+def _find_or_add_column(columns: list[Column], column: Column, taken: Container[int]) -> int:
+    """Return the index of the entry in `columns` that matches `column`, appending it if there is none."""
+    for index, existing in enumerate(columns):
+        is_same = existing.title == column.title if column.holds == LABELS else True
+        if index not in taken and is_same and existing[1:] == column[1:]:
+            return index
     columns.append(column)
     return len(columns) - 1
 
 
-def _listing(table: Table, words: Vocabulary, named: str | None) -> Listing:
+def _read_table(table: Table, words: Vocabulary, named: str | None) -> Listing:
     check_length(table.rows)
     header = header_of(table, words)
     notes = []
@@ -152,7 +157,7 @@ def _listing(table: Table, words: Vocabulary, named: str | None) -> Listing:
         header = _unknown_header(table.rows, named, words)
         if header is not None:
             notes.append(Remark("titles", (words.key,), (table.rows[header.place].line,)))
-    rows = _without_points(table.rows if header is None else table.rows[header.place + 1 :])
+    rows = _strip_zero_decimals(table.rows if header is None else table.rows[header.place + 1 :])
     if named is not None:
         columns = named_columns(named, header, words)
     elif header is None:
@@ -163,45 +168,47 @@ def _listing(table: Table, words: Vocabulary, named: str | None) -> Listing:
         titles = shortened(", ".join(column.title for column in columns if column.title))
         raise ListInvalid(Remark("no_column", (words.key, titles)), ",".join(column.holds for column in columns))
     titled = columns if header is None or named is not None else header.columns
-    return Listing(columns, rows, [*notes, *_named_twice(titled, columns, words.key)])
+    return Listing(columns, rows, [*notes, *_ambiguous_key_notes(titled, columns, words.key)])
 
 
-def _fitness(table: Table, header: Header | None, words: Vocabulary) -> tuple[bool, bool, int]:
-    """A sorting key: the best table has the key's column, or else a header, or else most rows of the same width. The
-    tables of a text file differ only in their separators."""
+def _rank_table(table: Table, header: Header | None, words: Vocabulary) -> tuple[bool, bool, int]:
+    """Rank a candidate table: prefer the key column, then a header, then more rows of equal width.
+
+    The candidates for a text file differ only in the separator used to split it.
+    """
     has_key = header is not None and any(column.holds == words.key for column in header.columns)
     return has_key, header is not None, table.evenness
 
 
-def _named_twice(titled: Sequence[Column], columns: Sequence[Column], key: str) -> Iterator[Remark]:
-    """A note if several columns could name the rooms or programs."""
+def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], key: str) -> Iterator[Remark]:
+    """Yield a note if more than one column could supply the names of the rooms or programs."""
     title = next((column.title for column in columns if column.holds == key), "")
-    others = [was.title for was, column in zip(titled, columns, strict=True) if was.holds == key != column.holds]
+    others = [old.title for old, column in zip(titled, columns, strict=True) if old.holds == key != column.holds]
     if others:
         yield Remark("names", (key, title, ", ".join(others)))
 
 
-def _without_points(rows: Sequence[Row]) -> Sequence[Row]:
-    """Remove `.0` from columns of whole numbers: some programs write `101.0` if a cell of the column is empty."""
+def _strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
+    """Strip `.0` from integer columns: some programs write `101.0` if any cell of the column is empty."""
     width = max((len(row.cells) for row in rows), default=0)
-    columns = [{cell for row in rows if (cell := cell_at(row, place))} for place in range(width)]
-    pointed = {place for place, cells in enumerate(columns) if cells and all(map(_POINTED.fullmatch, cells))}
+    columns = [{cell for row in rows if (cell := cell_at(row, index))} for index in range(width)]
+    floats = {index for index, cells in enumerate(columns) if cells and all(map(_ZERO_DECIMAL.fullmatch, cells))}
     return [
-        row._replace(cells=[cell.strip()[:-2] if place in pointed else cell for place, cell in enumerate(row.cells)])
+        row._replace(cells=[cell.strip()[:-2] if index in floats else cell for index, cell in enumerate(row.cells)])
         for row in rows
-    ] if pointed else rows  # fmt: skip
+    ] if floats else rows  # fmt: skip
 
 
 def _unknown_header(rows: Sequence[Row], named: str, words: Vocabulary) -> Header | None:
-    """The header of a list with unknown titles, whose columns the user names; None if the first row may be data."""
-    place = title_row(rows, named_columns(named, None, words), words)
-    if place is None:
+    """Return the header of a table with unknown titles and user-specified columns, or None if it may have no header."""
+    index = title_row(rows, named_columns(named, None, words), words)
+    if index is None:
         return None
-    return Header(place, [Column(cell_at(rows[place], column), PASSED) for column in range(len(rows[place].cells))])
+    return Header(index, [Column(cell_at(rows[index], column), PASSED) for column in range(len(rows[index].cells))])
 
 
 def _no_header(rows: Sequence[Row], words: Vocabulary) -> ListInvalid:
-    """The error for a list without a known header. It names the first row that could be one."""
-    place = first_full(rows)
-    about = str(rows[place].line), shortened(",".join(rows[place].cells))
-    return ListInvalid(Remark("no_header", about), ",".join(proposed_columns(rows[place:], words)))
+    """Build the error for a table without a recognized header, quoting the first row that could be one."""
+    index = first_full(rows)
+    about = str(rows[index].line), shortened(",".join(rows[index].cells))
+    return ListInvalid(Remark("no_header", about), ",".join(proposed_columns(rows[index:], words)))

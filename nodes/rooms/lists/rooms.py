@@ -1,4 +1,4 @@
-"""Reads a list of rooms."""
+"""Import a room catalog from a file."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ from projections.rooms.limits import LABELS_MAX
 from projections.rooms.names import spelling
 
 NO_BUILDING: Final = "Campus"
-"""The building of all rooms of a list that names no buildings."""
+"""The building assigned to all rooms if the file names no buildings."""
 
 TYPE_LABEL_CHARS_MAX: Final = 40
-"""A longer type is a description and does not become a label."""
+"""A longer room type is treated as a description and does not become a label."""
 
 _TOTALS: Final = frozenset(("total", "totales", "totais", "subtotal", "summe", "gesamt"))
 
 
 @dataclass(frozen=True, slots=True)
 class RoomList:
-    """The rooms of a list, with remarks. `catalog` is None if there are problems."""
+    """The result of a room import, with its notes and errors. `catalog` is None if there are errors (`problems`)."""
 
     columns: Sequence[Column]
     rooms: Sequence[Room]
@@ -50,8 +50,8 @@ class RoomList:
     catalog: Catalog | None
 
 
-class _Place(NamedTuple):
-    """The room of a row. Rooms in other buildings may have the same name."""
+class _RoomRow(NamedTuple):
+    """A room and the row that it was read from. Its name may not yet be unique across buildings."""
 
     row: Row
     room: Room
@@ -65,13 +65,12 @@ def read_rooms(
     sheets: Sequence[str] = (),
     faculties: Mapping[int, str] | None = None,
 ) -> RoomList:
-    """The rooms of a CSV file or spreadsheet.
+    """Read rooms from a CSV file or spreadsheet. Raise `ListInvalid` if it contains no table of rooms.
 
-    columns     what the columns hold, in their order, instead of what the header says (`room,type,seats,-,accesible`)
-    kinds       `classroom`, `lab` or `-` (left out) for types that would be taken for something else
-    sheets      those of a spreadsheet to read together; the longest one with rooms if none is named
-    faculties   names by number, of those that rooms may be kept for
-    Raises ListInvalid if there is no list in it.
+    columns: The fields in column order, overriding the header (`room,type,seats,-,accesible`).
+    kinds: Overrides that map room types to `classroom`, `lab` or `-` (excluded).
+    sheets: The sheets to read together. By default, the longest sheet with a room column is read.
+    faculties: The names, by id, of the faculties to which rooms may be restricted.
     """
     source = read_source(data)
     try:
@@ -80,10 +79,10 @@ def read_rooms(
         invalid.guessed_at = source.guessed_at
         raise
     kinds = {spelling(name): kind for name, kind in (kinds or {}).items()}
-    reader = _Reader(listing, kinds, Faculties(faculties or {}))
-    places = [place for row in listing.rows if (place := reader.place(row)) is not None]
-    reader.tell_unknown_faculties()
-    rooms = _with_joined_rooms(_distinct_rooms(places, reader), reader.notes)
+    reader = _RoomRowParser(listing, kinds, Faculties(faculties or {}))
+    entries = [entry for row in listing.rows if (entry := reader.parse(row)) is not None]
+    reader.note_unknown_faculties()
+    rooms = _with_joined_rooms(_distinct_rooms(entries, reader), reader.notes)
     catalog = None
     if not reader.problems.all():
         if not rooms:
@@ -96,8 +95,8 @@ def read_rooms(
     return RoomList(listing.columns, rooms, reader.notes.all(), reader.problems.all(), catalog)
 
 
-class _Reader:
-    """Reads rows one by one, and collects remarks."""
+class _RoomRowParser:
+    """Parse room rows one at a time and collect notes and errors."""
 
     def __init__(self, listing: Listing, kinds: Mapping[str, str], faculties: Faculties) -> None:
         self._listing = listing
@@ -106,18 +105,18 @@ class _Reader:
         self._unknown: dict[str, list[Row]] = {}
         self._buildings: dict[str, str] = {}
         self.notes, self.problems = Remarks(listing.notes), Remarks()
-        named_by_sheets = {_named_by(row.sheet) for row in listing.rows if row.sheet is not None}
-        if listing.place(TYPE) is None and TYPE not in named_by_sheets:
+        sheet_fields = {_field_from_sheet(row.sheet) for row in listing.rows if row.sheet is not None}
+        if listing.place(TYPE) is None and TYPE not in sheet_fields:
             self.notes.add("no_types")
         if listing.place(BUILDING) is None:
-            self.notes.add(*["sheet_buildings"] if BUILDING in named_by_sheets else ["no_buildings", NO_BUILDING])
+            self.notes.add(*["sheet_buildings"] if BUILDING in sheet_fields else ["no_buildings", NO_BUILDING])
 
-    def place(self, row: Row) -> _Place | None:
-        """The room of a row; None if there is none, or if the row has a problem."""
-        name, type_name, building = (self._text(row, holds) for holds in (ROOM, TYPE, BUILDING))
+    def parse(self, row: Row) -> _RoomRow | None:
+        """Return the room in a row, or None if the row is skipped or has an error."""
+        name, type_name, building = (self._text(row, field) for field in (ROOM, TYPE, BUILDING))
         type_name = "" if says_nothing(type_name) else type_name
-        spoiled = self._listing.spoiled(row, ROOM, TYPE, BUILDING, SEATS)
-        if (not name and not spoiled) or (not type_name and spelling(name).partition(" ")[0].rstrip(":") in _TOTALS):
+        converted = self._listing.spoiled(row, ROOM, TYPE, BUILDING, SEATS)
+        if (not name and not converted) or (not type_name and spelling(name).partition(" ")[0].rstrip(":") in _TOTALS):
             self.notes.add("no_name", rows=[row])
             return None
         kind = self._kind(type_name, row)
@@ -126,8 +125,8 @@ class _Reader:
         building = self._buildings.setdefault(spelling(building), building)
         if not building and self._listing.place(BUILDING) is None:
             building = NO_BUILDING
-        if spoiled:
-            self.problems.extend(spoiled)
+        if converted:
+            self.problems.extend(converted)
             return None
         seats = self._seats(row)
         if not building:
@@ -139,21 +138,21 @@ class _Reader:
         if fault := room_fault(room):
             self.problems.add("room", fault, rows=[row])
             return None
-        return _Place(row, room)
+        return _RoomRow(row, room)
 
-    def _text(self, row: Row, holds: str) -> str:
-        """The text of a cell with single blanks. If the list has no such column, the sheet's name may stand for it."""
-        if self._listing.place(holds) is None and row.sheet is not None and _named_by(row.sheet) == holds:
+    def _text(self, row: Row, field: str) -> str:
+        """Return a cell's text with whitespace collapsed. If the column is missing, the sheet name may supply it."""
+        if self._listing.place(field) is None and row.sheet is not None and _field_from_sheet(row.sheet) == field:
             return composed(row.sheet)
-        return " ".join(composed(self._listing.cell(row, holds)).split())
+        return " ".join(composed(self._listing.cell(row, field)).split())
 
     def _kind(self, type_name: str, row: Row) -> str:
         if type_name in KINDS:
             return type_name
         kind = self._kinds.get(spelling(type_name))
-        if kind is None and (meant := meant_by(type_name)):
-            self.notes.add("near_type", repr(shortened(type_name)), meant, rows=[row])
-            kind = kind_of(meant)
+        if kind is None and (corrected := meant_by(type_name)):
+            self.notes.add("near_type", repr(shortened(type_name)), corrected, rows=[row])
+            kind = kind_of(corrected)
         kind = kind or kind_of(type_name)
         if kind == LEFT_OUT:
             self.notes.add("left_out", repr(shortened(type_name)), rows=[row])
@@ -162,7 +161,7 @@ class _Reader:
         return kind
 
     def _seats(self, row: Row) -> int | None:
-        """The number of seats; 0 if it is unknown, None if there is a problem."""
+        """Return the room's capacity, 0 if it is unknown, or None if the cell is invalid."""
         seats = self._listing.number(row, SEATS, SEATS_MAX, self.problems)
         if seats is None:
             self.notes.add("no_seats", rows=[row])
@@ -170,8 +169,10 @@ class _Reader:
         return None if seats < 0 else seats
 
     def _kept_for(self, row: Row) -> tuple[Faculty, ...]:
-        """The faculties that the room is kept for. Other owners, such as departments, do not count: they make no
-        requests, so no program would ever get the room."""
+        """Return the faculties to which the room is restricted.
+
+        Other owners, such as departments, are ignored: they send no requests, so the room could never be allocated.
+        """
         text = composed(self._listing.cell(row, KEPT_FOR) or self._listing.cell(row, FACULTY))
         names = self._faculties.names
         if not names or says_nothing(text):
@@ -183,47 +184,49 @@ class _Reader:
             self._unknown.setdefault(", ".join(unknown), []).append(row)
         return tuple(Faculty(number, names[number]) for number in numbers)
 
-    def tell_unknown_faculties(self) -> None:
-        """Add one note about all owners that are no faculties: there may be a hundred."""
+    def note_unknown_faculties(self) -> None:
+        """Add a single note for all owners that are not faculties, since there may be a hundred of them."""
         if self._unknown:
             unknown, known = (shortened(", ".join(names)) for names in (self._unknown, self._faculties.names.values()))
             rows = sorted(chain(*self._unknown.values()), key=attrgetter("line"))
             self.notes.add("kept_for_none", unknown, known, rows=rows)
 
     def _labels(self, row: Row, type_name: str) -> Iterable[str]:
-        """The labels of a row. Equal spellings count once."""
-        said = []
+        """Return a row's labels, without duplicates that differ only in case or accents."""
+        candidates = []
         if len(type_name) <= TYPE_LABEL_CHARS_MAX:
-            said += [label for label in labels_in(type_name) if not is_plain_kind(label)]
-        said += self._listing.labels(row)
+            candidates += [label for label in labels_in(type_name) if not is_plain_kind(label)]
+        candidates += self._listing.labels(row)
         labels: dict[str, str] = {}
-        for label in said:
+        for label in candidates:
             labels.setdefault(spelling(label), label)
         kept = [label for label in labels.values() if is_name(label)][:LABELS_MAX]
-        if left := [shortened(label) for label in labels.values() if label not in kept]:
-            self.notes.add("labels", str(LABELS_MAX), str(TEXT_CHARS_MAX), ", ".join(left), rows=[row])
+        if dropped := [shortened(label) for label in labels.values() if label not in kept]:
+            self.notes.add("labels", str(LABELS_MAX), str(TEXT_CHARS_MAX), ", ".join(dropped), rows=[row])
         return kept
 
 
-def _named_by(sheet: str) -> str:
-    """What the name of a sheet stands for, if several are read: a building, or a type as in *Laboratorios*."""
+def _field_from_sheet(sheet: str) -> str:
+    """Return the field that a sheet name supplies: the type for a name like *Laboratorios*, otherwise the building."""
     return TYPE if is_plain_kind(sheet) else BUILDING
 
 
-def _distinct_rooms(places: Sequence[_Place], reader: _Reader) -> Sequence[Room]:
-    """Each room once, kept for the faculties of all its rows. If several buildings have the same number, all names
-    begin with their building."""
+def _distinct_rooms(entries: Sequence[_RoomRow], reader: _RoomRowParser) -> Sequence[Room]:
+    """Merge duplicate rooms, combining the faculties to which their rows restrict them.
+
+    If any room name occurs in several buildings, all names are prefixed with their building.
+    """
     buildings: dict[str, set[str]] = {}
-    for _, room in places:
+    for _, room in entries:
         buildings.setdefault(room.id, set()).add(room.building)
-    shared = next((name for name, those in buildings.items() if len(those) > 1), None)
+    shared = next((name for name, sites in buildings.items() if len(sites) > 1), None)
     if shared is not None:
         reader.notes.add("numbers", repr(shared))
-        places = [_Place(row, _named_by_building(room)) for row, room in places]
+        entries = [_RoomRow(row, _prefix_building(room)) for row, room in entries]
     found: dict[str, dict[Room, list[Row]]] = {}
-    keepers: dict[str, set[Faculty]] = {}
-    for row, room in places:
-        keepers.setdefault(room.id, set()).update(room.kept_for)
+    owners: dict[str, set[Faculty]] = {}
+    for row, room in entries:
+        owners.setdefault(room.id, set()).update(room.kept_for)
         found.setdefault(room.id, {}).setdefault(room._replace(kept_for=()), []).append(row)
     for name, rooms in found.items():
         if len(rooms) > 1:
@@ -232,23 +235,23 @@ def _distinct_rooms(places: Sequence[_Place], reader: _Reader) -> Sequence[Room]
         for rows in rooms.values():
             if repeated := rows[1:]:
                 reader.notes.add("equal", rows=repeated)
-    return [next(iter(rooms))._replace(kept_for=tuple(sorted(keepers[name]))) for name, rooms in found.items()]
+    return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in found.items()]
 
 
-def _named_by_building(room: Room) -> Room:
+def _prefix_building(room: Room) -> Room:
     return room._replace(id="+".join(f"{room.building} {part.strip()}" for part in room.id.split("+")))
 
 
 def _with_joined_rooms(rooms: Sequence[Room], notes: Remarks) -> Sequence[Room]:
-    """Make a joined room of each room with a name like `A12+A13`, if the list has its parts."""
+    """Mark each room named like `A12+A13` as a joined room, provided that its parts are also listed."""
     kept_for = {room.id: room.kept_for for room in rooms}
     found = []
     for room in rooms:
         parts = tuple(map(str.strip, room.id.split("+")))
         if len(parts) > 1 and kept_for.keys() >= set(parts):
-            keepers = tuple(sorted({faculty for part in parts for faculty in kept_for[part]}))
-            if room.kept_for not in ((), keepers):
+            owners = tuple(sorted({faculty for part in parts for faculty in kept_for[part]}))
+            if room.kept_for not in ((), owners):
                 notes.add("kept_in_parts")
-            room = room._replace(parts=parts, kept_for=keepers)
+            room = room._replace(parts=parts, kept_for=owners)
         found.append(room)
     return found

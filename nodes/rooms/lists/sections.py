@@ -1,4 +1,4 @@
-"""Reads a list of sections: its rows have hours, and each group gets one room for all its hours."""
+"""Import course sections: rows with meeting times, where each section gets one room for all of its meetings."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ from projections.rooms.weeks import Weeks, are_weeks
 
 
 class Section(NamedTuple):
-    """The request of a row with hours, or of several rows of a group. `typed` has the hours as they stand in the
-    list."""
+    """The request built from one or more rows of a section. `typed` is the original text of its meeting times."""
 
     row: Row
     asked: Asked
@@ -33,7 +32,7 @@ class Section(NamedTuple):
 
 
 class LeftOut(NamedTuple):
-    """A row that is not sent, as it stands in the list, and the reasons."""
+    """A row that is excluded from the import, with its original cell text and the reasons (`why`)."""
 
     row: Row
     program: str
@@ -46,8 +45,10 @@ class LeftOut(NamedTuple):
 def find_sections(
     source: Source, columns: str | None, sheets: Sequence[str], first_day: date | None
 ) -> tuple[Listing, RowHours, TermWeeks] | None:
-    """A list of sections with its hours and weeks; None if no row has hours. Raises ListInvalid if the list has columns
-    for hours but cannot be read."""
+    """Return a table of sections with its parsers for meeting times and weeks, or None if no row has times.
+
+    Raise `ListInvalid` if the file has time columns but cannot be read.
+    """
     try:
         listing = find_listing(source, SECTIONS, columns, sheets)
     except ListInvalid as invalid:
@@ -63,53 +64,56 @@ def find_sections(
 def read_sections(
     listing: Listing, timetable: RowHours, weeks: TermWeeks, reader: RowReader, *, apart: bool
 ) -> tuple[Sequence[Section], Sequence[LeftOut]]:
-    """The requests of a list, and the rows that are left out. If one row of a group is unclear, the whole group is left
-    out. With `apart`, each row is a request of its own."""
+    """Return a table's section requests and its excluded rows.
+
+    If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
+    section are neither merged nor excluded together.
+    """
     sections, left_out = list[Section](), list[LeftOut]()
-    used = [place for place, column in enumerate(listing.columns) if column.holds != PASSED]
-    read = set[tuple[str | None, ...]]()
+    used = [index for index, column in enumerate(listing.columns) if column.holds != PASSED]
+    seen = set[tuple[str | None, ...]]()
     for row in listing.rows:
-        said = (row.sheet, *(row.cells[place] for place in used if place < len(row.cells)))
-        if said in read:
+        content = (row.sheet, *(row.cells[index] for index in used if index < len(row.cells)))
+        if content in seen:
             reader.notes.add("equal", rows=[row])
             continue
         typed, group, problems = timetable.typed(row), composed(listing.cell(row, GROUP)), Remarks()
         if not typed:
             reader.notes.add("no_hours", rows=[row])
             continue
-        when = _when(timetable, weeks, row, problems)
+        schedule = _parse_schedule(timetable, weeks, row, problems)
         asked = reader.asked(row, problems)
-        if why := problems.all():
-            left_out.append(LeftOut(row, reader.program(row), group, listing.cell(row, SEATS), typed, why))
+        if errors := problems.all():
+            left_out.append(LeftOut(row, reader.program(row), group, listing.cell(row, SEATS), typed, errors))
         elif asked is not None:
-            fit = (asked.fit or ANY)._replace(hours=when[0], group=group, weeks=when[1])
+            fit = (asked.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
             sections.append(Section(row, asked._replace(fit=fit), typed))
             if group and not apart:
-                read.add(said)
-    sections = _in_their_weeks(sections)
+                seen.add(content)
+    sections = _merge_weeks(sections)
     if apart:
         return sections, left_out
 
     def group_of(row: Row, program: str, group: str) -> tuple[str, ...]:
         return tuple(map(spelling, (row.sheet or "", listing.cell(row, FACULTY), program, group)))
 
-    unclear = {group_of(*one[:3]) for one in left_out if one.group}
+    unclear = {group_of(*excluded[:3]) for excluded in left_out if excluded.group}
     clear = []
     for section in sections:
         row, asked, typed = section
         program, group = asked.program, (asked.fit or ANY).group
         if unclear and group and group_of(row, program, group) in unclear:
-            why = [Remark("unclear_group", (), (row.line,), row.sheet)]
-            left_out.append(LeftOut(row, program, group, listing.cell(row, SEATS), typed, why))
+            errors = [Remark("unclear_group", (), (row.line,), row.sheet)]
+            left_out.append(LeftOut(row, program, group, listing.cell(row, SEATS), typed, errors))
         else:
             clear.append(section)
-    return _one_room_each(clear, reader.notes), sorted(left_out, key=lambda one: one.row.line)
+    return _merge_meetings(clear, reader.notes), sorted(left_out, key=lambda excluded: excluded.row.line)
 
 
-def _when(timetable: RowHours, weeks: TermWeeks, row: Row, problems: Remarks) -> tuple[Hours, Weeks]:
-    """The hours and weeks of a row. If they are unclear, they are empty, and a problem is added."""
-    if spoiled := timetable.spoiled(row):
-        problems.extend(spoiled)
+def _parse_schedule(timetable: RowHours, weeks: TermWeeks, row: Row, problems: Remarks) -> tuple[Hours, Weeks]:
+    """Return a row's meeting times and weeks. If they cannot be parsed, add an error and return empty values."""
+    if converted := timetable.spoiled(row):
+        problems.extend(converted)
         return (), 0
     try:
         return timetable.hours(row), weeks.weeks(row)
@@ -118,54 +122,59 @@ def _when(timetable: RowHours, weeks: TermWeeks, row: Row, problems: Remarks) ->
         return (), 0
 
 
-def _in_their_weeks(sections: Iterable[Section]) -> list[Section]:
-    """Join rows that differ only in their weeks to the first of them: some lists have a row for each date."""
-    together: dict[object, Section] = {}
+def _merge_weeks(sections: Iterable[Section]) -> list[Section]:
+    """Merge rows that differ only in their weeks into the first such row: some files have one row per date."""
+    merged: dict[object, Section] = {}
     for section in sections:
         fit = section.asked.fit or ANY
         if not fit.weeks:
-            together[id(section)] = section
+            merged[id(section)] = section
             continue
-        for place in count():
-            key = section.asked._replace(fit=fit._replace(weeks=0)), place
-            first = together.setdefault(key, section)
+        for variant in count():
+            key = section.asked._replace(fit=fit._replace(weeks=0)), variant
+            first = merged.setdefault(key, section)
             before = (first.asked.fit or ANY).weeks
             if first is section:
                 break
             if (fit.group or not before & fit.weeks) and are_weeks(before | fit.weeks):
                 asked = first.asked._replace(fit=fit._replace(weeks=before | fit.weeks))
-                together[key] = first._replace(asked=asked)
+                merged[key] = first._replace(asked=asked)
                 break
-    return list(together.values())
+    return list(merged.values())
 
 
-def _one_room_each(sections: Iterable[Section], notes: Remarks) -> Sequence[Section]:
-    """Join rows of one group that differ only in their hours to the first of them. Equal hours count once. Rows whose
-    hours overlap, or that are in other weeks, stay requests of their own."""
-    together: dict[object, Section] = {}
+def _merge_meetings(sections: Iterable[Section], notes: Remarks) -> Sequence[Section]:
+    """Merge a section's rows that differ only in their meeting times into the first such row.
+
+    Duplicate times count once. Rows with overlapping times or substantially different weeks remain separate requests.
+    """
+    merged: dict[object, Section] = {}
     for section in sections:
         fit = section.asked.fit or ANY
         if not fit.group:
-            together[id(section)] = section
+            merged[id(section)] = section
             continue
-        for place in count():
-            key = section.asked._replace(fit=fit._replace(hours=(), weeks=0)), place
-            first = together.get(key)
+        for variant in count():
+            key = section.asked._replace(fit=fit._replace(hours=(), weeks=0)), variant
+            first = merged.get(key)
             if first is None:
-                together[key] = section
+                merged[key] = section
                 break
             before = first.asked.fit or ANY
             hours = in_order(chain(meetings(before.hours), meetings(fit.hours)))
             if (hours, fit.weeks) == (before.hours, before.weeks):
                 notes.add("equal", rows=[section.row])
                 break
-            if are_hours(hours) and _are_alike(before.weeks, fit.weeks):
+            if are_hours(hours) and _are_similar(before.weeks, fit.weeks):
                 asked = first.asked._replace(fit=fit._replace(hours=hours, weeks=before.weeks | fit.weeks))
-                together[key] = Section(first.row, asked, f"{first.typed}; {section.typed}")
+                merged[key] = Section(first.row, asked, f"{first.typed}; {section.typed}")
                 break
-    return list(together.values())
+    return list(merged.values())
 
 
-def _are_alike(one: Weeks, other: Weeks) -> bool:
-    """Whether two meetings are in nearly the same weeks: holidays fall on different weekdays."""
+def _are_similar(one: Weeks, other: Weeks) -> bool:
+    """Return whether two sets of weeks are nearly equal.
+
+    They may differ because holidays fall on different weekdays.
+    """
     return one == other or (4 * (one & other).bit_count() >= 3 * (one | other).bit_count() and are_weeks(one | other))

@@ -1,5 +1,8 @@
-"""Reads from the XML of a spreadsheet what its values do not show: merged cells of ODS files, and formulas of XLSX and
-ODS files without a stored result. A script wrote such formulas, and no spreadsheet program has saved the file since."""
+"""Read details from a workbook's XML that its cell values do not reveal.
+
+These are merged cells (ODS) and formulas without a cached result (XLSX and ODS). Such formulas occur in files that a
+script generated and no spreadsheet program has saved since.
+"""
 
 from __future__ import annotations
 
@@ -16,19 +19,21 @@ _CELL: Final = re.compile(r"([A-Z]+)([0-9]+)")
 _FORMULA: Final = re.compile(rb"<(\w+:)?f[\s/>]")
 
 Place = tuple[int, int]
-"""Row and column, counted from 0."""
+"""A zero-based row and column."""
 
 
 class Beside(NamedTuple):
-    """The merged cells of a sheet, by their first and last one, and its formulas without a result."""
+    """A sheet's merged ranges, as pairs of first and last cell, and its formula cells without a cached result."""
 
     merged: Sequence[tuple[Place, Place]] = ()
     unsolved: Sequence[Place] = ()
 
 
 def beside_values(book: ZipFile) -> Mapping[str, Beside]:
-    """This information by the names of the sheets. It is empty for XLSB files: programs that write them store
-    results."""
+    """Return the merged ranges and unevaluated formulas by sheet name.
+
+    The result is empty for XLSB files, because the programs that write them always store formula results.
+    """
     if "content.xml" in book.namelist():
         return dict(_ods_sheets(book))
     return dict(_xlsx_sheets(book)) if "xl/workbook.xml" in book.namelist() else {}
@@ -37,19 +42,19 @@ def beside_values(book: ZipFile) -> Mapping[str, Beside]:
 def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, Beside]]:
     with book.open("content.xml") as content:
         merged: list[tuple[Place, Place]] = []
-        unsolved: list[Place] = []
+        unevaluated: list[Place] = []
         row = 0
         for _, element in iterparse(content):
             if element.tag == f"{_TABLE}table":
-                yield element.get(f"{_TABLE}name", ""), Beside(merged, unsolved)
-                merged, unsolved, row = [], [], 0
+                yield element.get(f"{_TABLE}name", ""), Beside(merged, unevaluated)
+                merged, unevaluated, row = [], [], 0
             elif element.tag == f"{_TABLE}table-row":
                 for column, cell in _ods_cells(element):
                     last = row + _number(cell, "number-rows-spanned") - 1, column
                     if last[0] > row:
                         merged.append(((row, column), last))
                     if cell.get(f"{_TABLE}formula") and not cell.get(f"{_OFFICE}value-type"):
-                        unsolved.append((row, column))
+                        unevaluated.append((row, column))
                 row += _number(element, "number-rows-repeated")
                 element.clear()
 
@@ -66,7 +71,7 @@ def _number(element: Element, name: str) -> int:
 
 
 def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, Beside]]:
-    files = {one.get("Id"): one.get("Target", "") for one in fromstring(book.read("xl/_rels/workbook.xml.rels"))}
+    files = {rel.get("Id"): rel.get("Target", "") for rel in fromstring(book.read("xl/_rels/workbook.xml.rels"))}
     for sheet in fromstring(book.read("xl/workbook.xml")).findall(".//{*}sheet"):
         file = next(files[value] for name, value in sheet.items() if name.endswith("}id"))
         yield sheet.get("name", ""), Beside(unsolved=[*_unsolved(book, posixpath.join("/xl", file).lstrip("/"))])
@@ -79,10 +84,10 @@ def _unsolved(book: ZipFile, file: str) -> Iterator[Place]:
         for _, element in iterparse(content):
             if element.tag.endswith("}row"):
                 for cell in element:
-                    place = _CELL.fullmatch(cell.get("r", ""))
-                    is_text = cell.get("t") == "str"  # an empty one is a result
-                    if place and cell.find("{*}f") is not None and not is_text and not cell.findtext("{*}v"):
-                        yield int(place[2]) - 1, _column(place[1])
+                    address = _CELL.fullmatch(cell.get("r", ""))
+                    is_text = cell.get("t") == "str"  # an empty string is a valid result
+                    if address and cell.find("{*}f") is not None and not is_text and not cell.findtext("{*}v"):
+                        yield int(address[2]) - 1, _column(address[1])
                 element.clear()
 
 

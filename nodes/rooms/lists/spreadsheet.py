@@ -1,6 +1,6 @@
-"""Reads a spreadsheet in a process of its own: a small file can take any amount of memory and time.
+"""Read a spreadsheet in a resource-limited subprocess, because a small file can consume unbounded memory and time.
 
-The child is this module run as a program: the file comes on stdin, the sheets go to stdout.
+The child runs this module as a program. It reads the file from stdin and writes the sheets to stdout.
 """
 
 from __future__ import annotations
@@ -22,26 +22,27 @@ from nodes.rooms.lists.sheet_xml import Beside, beside_values
 MEMORY_BYTES_MAX: Final = 512 << 20
 PROCESSOR_S_MAX: Final = 5
 WAIT_S_MAX: Final = 30
-"""The limit for a child that gets no processor time."""
+"""The wall-clock timeout, for a child that is starved of CPU time and so never reaches its CPU limit."""
 
 ROWS_MAX: Final = 30_000
-"""The most rows of a list, without empty ones. The child sends one more at most, which shows that there are too
-many."""
+"""The maximum number of non-empty rows. The child returns at most one extra row, to signal that there are too many."""
 
 _UNREADABLE: Final = 3
-"""The child's exit status if it has printed what is wrong."""
+"""The child's exit status after it has written an error message to stdout."""
 
 
 class Sheet(NamedTuple):
-    """A visible sheet: its rows with their numbers, without empty ones. A cell is a text, or a pair of a text and a
-    mark: `date`, `time`, or `formula` for one without a result."""
+    """A visible sheet and its non-empty rows, each with its row number.
+
+    A cell is a string, or a pair of a string and a tag: `date`, `time`, or `formula` (a formula without a result).
+    """
 
     name: str
     rows: list[tuple[int, list[Any]]]
 
 
 def read_sheets(data: bytes) -> list[Sheet]:
-    """The sheets of an XLSX, XLSB, XLS or ODS file. Raises ListInvalid."""
+    """Return the visible sheets of an XLSX, XLSB, XLS or ODS file, or raise `ListInvalid`."""
     command = [sys.executable, "-P", "-m", __name__]
     try:
         child = subprocess.run(command, input=data, capture_output=True, timeout=WAIT_S_MAX, check=False)
@@ -59,25 +60,25 @@ def _sheets(data: bytes) -> list[Sheet]:
 
     file = BytesIO(data)
     book = CalamineWorkbook.from_filelike(file)
-    beside = beside_values(ZipFile(file)) if is_zipfile(file) else {}
+    details = beside_values(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), beside.get(sheet.name, Beside())))
+        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, Beside())))
         for sheet in book.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
 
 
-def _rows(sheet: Any, beside: Beside) -> list[tuple[int, list[Any]]]:
-    """The rows of a sheet. The text of a cell that is merged downwards is repeated in each of its rows."""
+def _rows(sheet: Any, details: Beside) -> list[tuple[int, list[Any]]]:
+    """Return a sheet's non-empty rows, repeating the text of a vertically merged cell in each row that it spans."""
     rows = [[_cell(value) for value in values] for values in sheet.to_python(skip_empty_area=False)]
-    for row, column in beside.unsolved:
+    for row, column in details.unsolved:
         rows += [[] for _ in range(len(rows), row + 1)]
         rows[row] += [""] * (column + 1 - len(rows[row]))
         rows[row][column] = ["", "formula"]
     is_filled = [any(cells) for cells in rows]
-    for (top, left), (bottom, _) in sheet.merged_cell_ranges or beside.merged:
+    for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged:
         for row in range(top + 1, min(bottom + 1, len(rows))):
-            if left < len(rows[row]):  # cells without content may be merged, too
+            if left < len(rows[row]):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]
     filled = ((number, cells) for number, cells in enumerate(rows, 1) if is_filled[number - 1])
     return list(islice(filled, ROWS_MAX + 1))

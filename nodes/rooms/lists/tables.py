@@ -1,4 +1,4 @@
-"""Reads the rows of a file: text in any usual encoding and with any usual separator, or a spreadsheet."""
+"""Decode a spreadsheet or delimited text file into rows, detecting the encoding and the separator."""
 
 from __future__ import annotations
 
@@ -15,13 +15,16 @@ from nodes.rooms.lists.remarks import ListInvalid, Remark
 from nodes.rooms.lists.spreadsheet import ROWS_MAX, read_sheets
 
 SEPARATORS: Final = (",", ";", "\t")
-_SPREADSHEETS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-"""The first bytes of XLSX, XLSB and ODS files, and those of XLS files."""
+_SPREADSHEET_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+"""The magic bytes of XLSX, XLSB and ODS files (ZIP) and of XLS files (OLE)."""
 
 
 class Row(NamedTuple):
-    """A row that is not empty, and the line on which it begins. `marks` has the columns in which a spreadsheet has a
-    `date`, a `time`, or a `formula` without a result. `sheet` is there only if several sheets are read."""
+    """A non-empty row and the line on which it starts.
+
+    `marks` tags, by column index, the spreadsheet cells that hold a `date`, a `time` or a `formula` without a result.
+    `sheet` is set only if several sheets are read.
+    """
 
     line: int
     cells: Sequence[str]
@@ -30,8 +33,10 @@ class Row(NamedTuple):
 
 
 class Table(NamedTuple):
-    """The rows of a sheet or text file. `sheet` is None for a text file. `evenness` is the number of rows with the most
-    common width."""
+    """The rows of a sheet, or of a text file (`sheet` is None).
+
+    `evenness` is the number of rows that have the most common width. It is used to choose among candidate tables.
+    """
 
     rows: Sequence[Row]
     evenness: int
@@ -39,23 +44,25 @@ class Table(NamedTuple):
 
 
 class Source(NamedTuple):
-    """The tables that a file may hold: the sheets of a spreadsheet, or the rows of a text for each separator.
-    `guessed_at` is the first line that is not UTF-8, if the encoding had to be guessed."""
+    """The candidate tables of a file: one per sheet for a spreadsheet, or one per separator for a text file.
+
+    `guessed_at` is the first line that is not UTF-8, if the encoding had to be guessed.
+    """
 
     tables: Sequence[Table]
     guessed_at: int | None = None
 
 
 def read_source(data: bytes) -> Source:
-    """The tables of a file. Raises ListInvalid."""
+    """Return the candidate tables of a file, or raise `ListInvalid`."""
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
         raise ListInvalid(Remark("empty"))
-    if data.startswith(_SPREADSHEETS):
+    if data.startswith(_SPREADSHEET_MAGIC):
         sheets = [_table_of(rows, name) for name, rows in read_sheets(data) if rows]
         if not sheets:
             raise ListInvalid(Remark("empty"))
         return Source(sheets)
-    text, guessed_at = _text_of(data)
+    text, guessed_at = _decode(data)
     if text.lstrip().startswith("<"):
         raise ListInvalid(Remark("markup"))
     tables = [_split(text, separator) for separator in SEPARATORS]
@@ -64,9 +71,11 @@ def read_source(data: bytes) -> Source:
     return Source(tables, guessed_at)
 
 
-def _text_of(data: bytes) -> tuple[str, int | None]:
-    """The text of a file, and the first line that is not UTF-8, if any. Raises ListInvalid if the code page is not that
-    of Western Europe and America: its names would be garbled."""
+def _decode(data: bytes) -> tuple[str, int | None]:
+    """Return a file's text and its first line that is not UTF-8, if any.
+
+    Raise `ListInvalid` if the file appears to use a code page other than Windows-1252, since names would be garbled.
+    """
     try:
         return decoded(data), None
     except UnicodeDecodeError as error:
@@ -84,7 +93,7 @@ def _split(text: str, separator: str) -> Table:
             if any(cell.strip() for cell in cells):
                 rows.append(Row(line, cells))
             line = reader.line_num + 1
-    except csv.Error:  # a quoted field does not end: this is not the separator
+    except csv.Error:  # an unterminated quoted field means that this is the wrong separator
         return Table((), 0)
     widths = Counter(len(row.cells) for row in rows if len(row.cells) > 1)
     return Table(rows, max(widths.values(), default=0))
@@ -102,6 +111,6 @@ def _table_of(rows: Sequence[tuple[int, Sequence[str | Sequence[str]]]], sheet: 
 
 
 def check_length(rows: Sequence[Row]) -> None:
-    """Raises ListInvalid for a list that is too long."""
+    """Raise `ListInvalid` if there are more than `ROWS_MAX` rows."""
     if len(rows) > ROWS_MAX:
         raise ListInvalid(Remark("too_long", (str(ROWS_MAX),)))

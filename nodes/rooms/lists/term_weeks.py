@@ -1,4 +1,4 @@
-"""Reads the weeks of a list's rows, from a column of weeks, or from dates if the term's first day is known."""
+"""Parse the term weeks of a row, from a weeks column or from dates."""
 
 from __future__ import annotations
 
@@ -19,31 +19,34 @@ from projections.rooms.weeks import Weeks, runs, week_set
 
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
 _WORDS: Final = re.compile(r"\b(?:weeks?|semanas?|wochen?|kw|semaines?|settiman[ae]|setman(?:a|es))\b\.?")
-_RUN: Final = re.compile(r"(\d{1,2})(?: ?(?:-|a|to|bis|au) ?(\d{1,2}))?")
-_BETWEEN: Final = re.compile(r" ?(?:[,;/+&]|\b(?:y|e|and|und|et|i)\b) ?")
+_RANGE: Final = re.compile(r"(\d{1,2})(?: ?(?:-|a|to|bis|au) ?(\d{1,2}))?")
+_SEPARATORS: Final = re.compile(r" ?(?:[,;/+&]|\b(?:y|e|and|und|et|i)\b) ?")
 _DATE: Final = re.compile(r"(\d{4}|\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{2})(?:[T ].*)?")
 _DAYS_A_WEEK: Final = 7
 
 
 class TermWeeks:
-    """The weeks of a list's rows. Dates count only if the `first_day` of the term is given. Its week is week 1."""
+    """Parse the term weeks of a table's rows.
+
+    Date columns are used only if the term's `first_day` is given. The week that contains it is week 1.
+    """
 
     def __init__(self, listing: Listing, first_day: date | None) -> None:
         self._columns = listing.places(WEEKS)
         self._dates = listing.places(DATES) if first_day else ()
         self._monday = first_day.toordinal() - first_day.weekday() if first_day else 0
-        cells = {cell_at(row, place) for row in listing.rows for place in self._dates}
-        written = [found for found in map(_DATE.fullmatch, cells) if found and len(found[1]) < 4]
-        self._is_day_first = any(int(found[1]) > 12 for found in written)
-        self._is_month_first = any(int(found[3]) > 12 for found in written)
+        cells = {cell_at(row, index) for row in listing.rows for index in self._dates}
+        written = [match for match in map(_DATE.fullmatch, cells) if match and len(match[1]) < 4]
+        self._is_day_first = any(int(match[1]) > 12 for match in written)
+        self._is_month_first = any(int(match[3]) > 12 for match in written)
 
     def weeks(self, row: Row) -> Weeks:
-        """The weeks of a row; 0 for all. Raises Unclear."""
+        """Return a row's weeks as a bit set (0 means every week), or raise `Unclear`."""
         weeks: Weeks = 0
-        for place in self._columns:
-            if not says_nothing(cell := cell_at(row, place)):
+        for index in self._columns:
+            if not says_nothing(cell := cell_at(row, index)):
                 weeks |= _weeks_in(cell)
-        days = [self._week(cell) for place in self._dates if not says_nothing(cell := cell_at(row, place))]
+        days = [self._week(cell) for index in self._dates if not says_nothing(cell := cell_at(row, index))]
         if days:
             weeks |= week_set(range(min(days), max(days) + 1))
         if len(runs(weeks)) > WEEK_TEXTS_MAX:
@@ -51,7 +54,7 @@ class TermWeeks:
         return weeks
 
     def _week(self, cell: str) -> int:
-        """The number of the week of a date. Raises Unclear."""
+        """Return the number of the term week that contains a date, or raise `Unclear`."""
         day = self._day(cell)
         number = 1 + (day.toordinal() - self._monday) // _DAYS_A_WEEK
         if not 1 <= number <= WEEKS_MAX:
@@ -59,16 +62,16 @@ class TermWeeks:
         return number
 
     def _day(self, cell: str) -> date:
-        found = _DATE.fullmatch(cell)
-        if found is None:
+        match = _DATE.fullmatch(cell)
+        if match is None:
             raise Unclear("no_date", cell)
-        one, other, last = (int(found[part]) for part in (1, 3, 4))
-        if len(found[1]) == 4:
-            year, month, day = one, other, last
+        first, second, last = (int(match[part]) for part in (1, 3, 4))
+        if len(match[1]) == 4:
+            year, month, day = first, second, last
         elif self._is_day_first == self._is_month_first:
             raise Unclear("unclear_date", cell)
         else:
-            day, month = (one, other) if self._is_day_first else (other, one)
+            day, month = (first, second) if self._is_day_first else (second, first)
             year = last if last > 99 else 2000 + last
         try:
             return date(year, month, day)
@@ -77,13 +80,13 @@ class TermWeeks:
 
 
 def _weeks_in(cell: str) -> Weeks:
-    """Read weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`. Raises Unclear."""
+    """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `Unclear`."""
     text = _WORDS.sub("", _DASHES.sub("-", plain(cell))).strip()
     numbers: list[int] = []
-    for part in _BETWEEN.split(text):
-        run = _RUN.fullmatch(part.strip())
-        some: Sequence[int] = range(int(run[1]), int(run[2] or run[1]) + 1) if run else ()
-        if not some or not 1 <= some[0] <= some[-1] <= WEEKS_MAX:
+    for part in _SEPARATORS.split(text):
+        run = _RANGE.fullmatch(part.strip())
+        span: Sequence[int] = range(int(run[1]), int(run[2] or run[1]) + 1) if run else ()
+        if not span or not 1 <= span[0] <= span[-1] <= WEEKS_MAX:
             raise Unclear("no_weeks", cell)
-        numbers += some
+        numbers += span
     return week_set(numbers)

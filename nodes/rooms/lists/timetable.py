@@ -1,4 +1,4 @@
-"""Reads the hours of a list's rows. They may stand in one column, in several, or in one for each weekday."""
+"""Parse the meeting times of a row, which may be in one column, in several, or in one column per weekday."""
 
 from __future__ import annotations
 
@@ -30,64 +30,64 @@ from projections.rooms.hours import Hours
 
 _DIGIT: Final = re.compile(r"\d")
 _DAY_NAMES: Final = frozenset(" ".join(NAMES).split())
-_ROOMS_ASKED: Final = 10
-"""Rows seldom ask for more rooms at once, so larger numbers are names of rooms."""
+_ROOM_COUNT_MAX: Final = 10
+"""Rows rarely request more rooms than this, so larger numbers are taken as room names."""
 
-_LOOKED_AT: Final = 100
-"""The number of cells that are read to find out what a column holds."""
+_SAMPLE_CELLS: Final = 100
+"""The number of cells sampled to infer a column's field."""
 
 
 class RowHours:
-    """The hours of a list's rows. `has_hours` says whether any row has some."""
+    """Parse the meeting times of a table's rows. `has_hours` is true if any row has meeting times."""
 
     def __init__(self, listing: Listing) -> None:
         columns = listing.columns
         self._days = listing.places(DAYS)
-        self._times: Sequence[tuple[int, ...]] = [(place,) for place in listing.places(HOURS)]
+        self._times: Sequence[tuple[int, ...]] = [(index,) for index in listing.places(HOURS)]
         if not self._times:
             self._times = list(zip(listing.places(FROM), listing.places(UNTIL), strict=False))
-        self._weekdays = {place: _weekday(columns[place]) for place in listing.places(*WEEKDAYS)}
-        self._titles = {place: columns[place].title or word for place, word in self._weekdays.items()}
+        self._weekdays = {index: _weekday(columns[index]) for index in listing.places(*WEEKDAYS)}
+        self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
         self._names = [column.title or column.holds for column in columns]
         texts = dict.fromkeys(self._joined(row, self._weekdays) for row in listing.rows)
         self._reader = HoursReader(texts)
-        self._read: dict[str, Hours | Unclear] = {}
+        self._cache: dict[str, Hours | Unclear] = {}
         self.has_hours = any(map(_DIGIT.search, texts))
 
     def typed(self, row: Row) -> str:
-        """The hours of a row as they stand in the list; empty if there are none."""
+        """Return the original text of a row's meeting times, or an empty string if it has none."""
         text = self._joined(row, self._titles)
         return text if _DIGIT.search(text) else ""
 
     def spoiled(self, row: Row) -> Sequence[Remark]:
-        """Remarks about cells that a spreadsheet changed: it makes a date of `8-10`."""
+        """Return errors for time cells that became dates, as `8-10` does in a spreadsheet, or lack a formula result."""
         found = []
-        for place in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
-            mark = row.marks.get(place) or mark_of(cell_at(row, place))
+        for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
+            mark = row.marks.get(index) or mark_of(cell_at(row, index))
             if mark in ("date", "formula"):
-                found.append(Remark(mark, (self._names[place], cell_at(row, place)), (row.line,), row.sheet))
+                found.append(Remark(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
         return found
 
     def hours(self, row: Row) -> Hours:
-        """The hours of a row. Raises Unclear."""
+        """Return a row's meeting times, or raise `Unclear`."""
         text = self._joined(row, self._weekdays)
-        found = self._read.get(text)
+        found = self._cache.get(text)
         if found is None:
             try:
                 found = self._reader.read(text)
             except Unclear as unclear:
                 found = unclear
-            self._read[text] = found
+            self._cache[text] = found
         if isinstance(found, Unclear):
             raise found
         return found
 
     def _joined(self, row: Row, weekdays: Mapping[int, str]) -> str:
-        days = [cell_at(row, place) for place in self._days]
-        times = ["-".join(filter(None, (cell_at(row, place) for place in places))) for places in self._times]
+        days = [cell_at(row, index) for index in self._days]
+        times = ["-".join(filter(None, (cell_at(row, index) for index in indexes))) for indexes in self._times]
         marked = []
-        for place, day in weekdays.items():
-            cell = cell_at(row, place)
+        for index, day in weekdays.items():
+            cell = cell_at(row, index)
             if _DIGIT.search(cell) and not says_no(cell):
                 times.append(f"{day} {cell}")
             elif not says_no(cell):
@@ -98,34 +98,39 @@ class RowHours:
 
 
 def _weekday(column: Column) -> str:
-    """The day of a column as a word of its title, or else in English. The words of all columns show their language."""
+    """Return the day name in a weekday column's title, or the English name if the title has none.
+
+    The original names are kept because the parser infers the language from them.
+    """
     return next((word for word in words_in(column.title) if word in _DAY_NAMES), column.holds)
 
 
 def with_checked_columns(listing: Listing, *, has_first_day: bool = False) -> Listing:
-    """The list with corrected columns: some titles are ambiguous, and the cells show what the columns hold. Dates count
-    only if the term's first day is known."""
-    listing = listing._replace(columns=_with_letters(listing.columns))
-    if (place := listing.place(DATES)) is not None and not has_first_day:
-        listing = listing._replace(notes=[*listing.notes, Remark("dates", (listing.columns[place].title,))])
+    """Return the table with ambiguous column titles resolved by inspecting the cells.
+
+    Date columns are ignored unless the term's first day is known.
+    """
+    listing = listing._replace(columns=_map_weekday_letters(listing.columns))
+    if (index := listing.place(DATES)) is not None and not has_first_day:
+        listing = listing._replace(notes=[*listing.notes, Remark("dates", (listing.columns[index].title,))])
     group, shift = listing.place(GROUP), listing.place(SHIFT)
-    if group is None or (shift is not None and _names_groups(listing, shift, group)):
+    if group is None or (shift is not None and _shift_names_sections(listing, shift, group)):
         group = shift
 
     programs = listing.places(PROGRAM)
-    is_numbered = any(_DIGIT.match(cell_at(row, place)) for row in listing.rows for place in programs[:1])
+    is_numbered = any(_DIGIT.match(cell_at(row, index)) for row in listing.rows for index in programs[:1])
 
-    def holds(place: int, column: Column) -> str:
+    def resolve(index: int, column: Column) -> str:
         if column.holds in (GROUP, SHIFT):
-            return GROUP if place == group else PASSED
-        cells = [cell for row in listing.rows if not says_nothing(cell := cell_at(row, place))]
+            return GROUP if index == group else PASSED
+        cells = [cell for row in listing.rows if not says_nothing(cell := cell_at(row, index))]
         if column.holds == DEPARTMENT:
             return PROGRAM if is_numbered else PASSED
         if column.holds == HOURS:
             return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else PASSED
         if column.holds in (FROM, UNTIL):
             return column.holds if any(map(is_time, cells)) else PASSED
-        if column.holds == WEEKS:  # plain numbers say how many there are
+        if column.holds == WEEKS:  # a plain number is a count of weeks, not a week number
             return PASSED if all(map(_is_number, cells)) else WEEKS
         if column.holds == DATES and not has_first_day:
             return PASSED
@@ -134,23 +139,25 @@ def with_checked_columns(listing: Listing, *, has_first_day: bool = False) -> Li
         return column.holds
 
     return listing._replace(
-        columns=[column._replace(holds=holds(place, column)) for place, column in enumerate(listing.columns)]
+        columns=[column._replace(holds=resolve(index, column)) for index, column in enumerate(listing.columns)]
     )
 
 
-def _with_letters(columns: Sequence[Column]) -> Sequence[Column]:
-    """Mark columns with titles such as `L;M;X;J;V` as weekdays."""
-    places = [place for place, column in enumerate(columns) if len(column.title) == 1 and column.title.isalpha()]
-    if not are_week("".join(columns[place].title for place in places)):
+def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
+    """Map columns with single-letter titles such as `L;M;X;J;V` to weekdays."""
+    indexes = [index for index, column in enumerate(columns) if len(column.title) == 1 and column.title.isalpha()]
+    if not are_week("".join(columns[index].title for index in indexes)):
         return columns
-    days = dict(zip(places, WEEKDAYS, strict=False))
-    return [column._replace(holds=days.get(place, column.holds)) for place, column in enumerate(columns)]
+    days = dict(zip(indexes, WEEKDAYS, strict=False))
+    return [column._replace(holds=days.get(index, column.holds)) for index, column in enumerate(columns)]
 
 
-def _names_groups(listing: Listing, shift: int, group: int) -> bool:
-    """Whether `Turno` names the groups and not a time of day, as in Portuguese lists, where `Turma` is a class of
-    students."""
-    shifts, groups = ({cell_at(row, place) for row in listing.rows} for place in (shift, group))
+def _shift_names_sections(listing: Listing, shift: int, group: int) -> bool:
+    """Return whether the `Turno` column names sections rather than times of day.
+
+    This is the case in Portuguese files, where `Turma` is a cohort of students.
+    """
+    shifts, groups = ({cell_at(row, index) for row in listing.rows} for index in (shift, group))
     return len(shifts) > len(groups) and any(map(_DIGIT.search, shifts))
 
 
@@ -160,23 +167,25 @@ def _is_number(cell: str) -> bool:
 
 def _is_count(cell: str) -> bool:
     number = whole_number(cell)
-    return number is not None and number <= _ROOMS_ASKED
+    return number is not None and number <= _ROOM_COUNT_MAX
 
 
 def passed_times(listing: Listing) -> tuple[str, str, Sequence[str]] | None:
-    """If a column with hours is passed over: its title, one of its cells, and what the columns of the list may hold
-    instead. None if there is no such column."""
-    holds, found = [], None
-    for place, column in enumerate(listing.columns):
-        may_hold = held_by(column.title, SECTIONS) or HOURS
-        if column.holds == PASSED and may_hold in (HOURS, FROM, UNTIL, DAYS, *WEEKDAYS):
-            filled = (cell for row in listing.rows if not says_nothing(cell := cell_at(row, place)))
-            cells = list(islice(filled, _LOOKED_AT))
+    """Find an ignored column that appears to contain meeting times.
+
+    Return its title, a sample cell and suggested fields for all columns, or None if there is no such column.
+    """
+    fields, found = [], None
+    for index, column in enumerate(listing.columns):
+        guess = held_by(column.title, SECTIONS) or HOURS
+        if column.holds == PASSED and guess in (HOURS, FROM, UNTIL, DAYS, *WEEKDAYS):
+            filled = (cell for row in listing.rows if not says_nothing(cell := cell_at(row, index)))
+            cells = list(islice(filled, _SAMPLE_CELLS))
             if most_say_when(cells):
-                found = found or (column.title or str(place + 1), cells[0])
-                if may_hold == HOURS and is_time(cells[0]):
-                    may_hold = UNTIL if FROM in holds else FROM
-            elif may_hold == HOURS:
-                may_hold = PASSED
-        holds.append(may_hold if column.holds == PASSED else column.holds)
-    return None if found is None else (*found, holds)
+                found = found or (column.title or str(index + 1), cells[0])
+                if guess == HOURS and is_time(cells[0]):
+                    guess = UNTIL if FROM in fields else FROM
+            elif guess == HOURS:
+                guess = PASSED
+        fields.append(guess if column.holds == PASSED else column.holds)
+    return None if found is None else (*found, fields)

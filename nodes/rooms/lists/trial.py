@@ -1,4 +1,4 @@
-"""Finds out what each wish of a list would get, by the real decisions on a copy of the servers' state."""
+"""Preview an import by running the real decision logic on a copy of the servers' state."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from projections.rooms.outcome import Outcome
 
 
 class Trial(NamedTuple):
-    """What a wish would get.
+    """The previewed result of one imported request.
 
-    result     the result that it would get, or that it got if it was sent before (`is_known`)
-    had        the number of other rooms that its program has in the term
-    alike      programs of its faculty with names that may mean the same
-    gone       labels that a request by the hour prefers and no room of the term has; they are left out
-    former     rooms that its group has from rows that were changed since
+    result: The result that the request would get, or its stored result if it was sent before (`is_known`).
+    had: The number of other rooms that its program already has in the term.
+    alike: The faculty's programs whose names may be variants of this program's name.
+    gone: Preferred labels that no room of the term has. They are dropped from requests with meeting times.
+    former: Its section's allocations from rows that have since been edited.
     """
 
     wish: Wish
@@ -42,15 +42,18 @@ class Trial(NamedTuple):
 
 
 class Rehearsal:
-    """Decides wishes in the order in which they will be sent. `machine` has the state after event `seq` and cannot be
-    used afterwards. `now_us` is the log's time."""
+    """Dry-run imported requests in the order in which they will be sent.
+
+    `machine` holds the state after event `seq`. The dry run modifies it, so it must be discarded afterwards. `now_us`
+    is the current log time.
+    """
 
     def __init__(self, machine: Rooms, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
         self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
-        self._numbers: dict[tuple[int, str], int] = {}
+        self._program_ids: dict[tuple[int, str], int] = {}
         self._names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
         for (faculty_id, program_id), name in machine.inventory.programs.items():
-            self._numbers[faculty_id, name] = program_id
+            self._program_ids[faculty_id, name] = program_id
             self._names[faculty_id].add(name)
         while due := machine.due(now_us, 1_000):
             self._evolve(Accepted(due, None))
@@ -64,56 +67,61 @@ class Rehearsal:
         replaces: bool = False,
         changed: str | None = None,
     ) -> Iterator[Trial]:
-        """The trial of each wish. A wish that was sent before keeps its result.
+        """Yield the preview of each request. A request that was sent before keeps its result.
 
-        again      ask again for wishes that got no rooms, under new ids
-        replaces   first give back the rooms that groups have from changed rows, and prefer these rooms
-        changed    the id of the only request that may be replaced; None for any
+        again: Retry requests that got no rooms, under new transaction ids.
+        replaces: First release the sections' allocations from rows that have since been edited, and prefer those rooms.
+        changed: The transaction id of the only allocation that may be replaced, or None to allow any.
         """
         inventory = self._machine.inventory
-        wishes, former = self._with_former([self._latest(wish) for wish in wishes], term, changed)
+        wishes, former = self._find_superseded([self._latest(wish) for wish in wishes], term, changed)
         if replaces:
-            for one in chain.from_iterable(former.values()):
-                release = Release(one.transaction_id, one.faculty_id, faculty_actor(one.faculty_id), "")
+            for old in chain.from_iterable(former.values()):
+                release = Release(old.transaction_id, old.faculty_id, faculty_actor(old.faculty_id), "")
                 self._evolve(self._machine.decide(release, self._now_us))
-        had: Counter[tuple[int, int]] = Counter()
-        now: dict[tuple[int, str | bytes], int] = {}
+        room_counts: Counter[tuple[int, int]] = Counter()
+        allocated: dict[tuple[int, str | bytes], int] = {}
         if term in inventory.terms:
-            for standing in inventory.allocations(inventory.terms[term]):
-                had[standing.faculty_id, standing.program_id] += len(standing.positions)
-                now[standing.faculty_id, standing.request_id] = len(standing.positions)
+            for allocation in inventory.allocations(inventory.terms[term]):
+                room_counts[allocation.faculty_id, allocation.program_id] += len(allocation.positions)
+                allocated[allocation.faculty_id, allocation.request_id] = len(allocation.positions)
         for wish in wishes:
             alike = self._names[wish.faculty_id].alike(wish.program)
-            program = wish.faculty_id, self._number(wish.faculty_id, wish.program)
+            program = wish.faculty_id, self._program_id(wish.faculty_id, wish.program)
             before = former.get(wish.transaction_id, ())
-            wish, gone = self._with_possible_labels(wish, term, before if replaces else ())
-            result, is_known = self._ask(wish, program[1], term)
+            wish, missing = self._adjust_preferences(wish, term, before if replaces else ())
+            result, is_known = self._reserve(wish, program[1], term)
             while again and is_known and result.status != ACCEPTED:
                 wish = wish._replace(transaction_id=_next_id(wish))
-                result, is_known = self._ask(wish, program[1], term)
-            own = now.get((wish.faculty_id, request_id_of(wish.transaction_id)), 0)
-            yield Trial(wish, result, is_known, had[program] - own, alike, gone, before)
+                result, is_known = self._reserve(wish, program[1], term)
+            own = allocated.get((wish.faculty_id, request_id_of(wish.transaction_id)), 0)
+            yield Trial(wish, result, is_known, room_counts[program] - own, alike, missing, before)
             if result.status == ACCEPTED and not is_known:
-                had[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
+                room_counts[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
-    def _kept(self, wish: Wish) -> Outcome | None:
+    def _outcome(self, wish: Wish) -> Outcome | None:
         return self._machine.inventory.finished(wish.faculty_id, request_id_of(wish.transaction_id))
 
     def _latest(self, wish: Wish) -> Wish:
-        """A wish with its latest id. A request by the hour gets a new id if its rooms were given back and it is sent
-        again."""
+        """Return the request with its most recent transaction id.
+
+        A request with meeting times gets a new id each time it is resent after its rooms were released.
+        """
         while wish.fit is not None and wish.fit.hours:
-            after = wish._replace(transaction_id=_next_id(wish))
-            if self._kept(after) is None:
+            successor = wish._replace(transaction_id=_next_id(wish))
+            if self._outcome(successor) is None:
                 break
-            wish = after
+            wish = successor
         return wish
 
-    def _with_former(
+    def _find_superseded(
         self, wishes: Sequence[Wish], term: str, changed: str | None
     ) -> tuple[Sequence[Wish], Mapping[str, Sequence[Former]]]:
-        """The wishes, and the former rooms of their groups by the ids of new wishes. A wish whose rooms were given back
-        counts as new if its group has other rooms instead: then a change of the list was undone."""
+        """Return the requests, and the superseded allocations by the transaction id of the request that replaces them.
+
+        A request whose rooms were released counts as new if its section now has other rooms, because that means an edit
+        to the file was reverted.
+        """
         opened = self._machine.inventory.terms.get(term)
         if opened is None or not any(wish.fit is not None and wish.fit.hours for wish in wishes):
             return wishes, {}
@@ -121,34 +129,37 @@ class Rehearsal:
         groups = rooms_not_in_list(asked, self._machine.inventory, opened)
         found, new = [], defaultdict[Group, list[Wish]](list)
         for wish in wishes:
-            group = wish.faculty_id, self._numbers.get((wish.faculty_id, wish.program)), (wish.fit or ANY).group
+            group = wish.faculty_id, self._program_ids.get((wish.faculty_id, wish.program)), (wish.fit or ANY).group
             if wish.fit is not None and wish.fit.hours and group in groups:
-                kept = self._kept(wish)
-                if kept is not None and kept.released_seq:
-                    wish, kept = wish._replace(transaction_id=_next_id(wish)), None
-                if kept is None:
+                outcome = self._outcome(wish)
+                if outcome is not None and outcome.released_seq:
+                    wish, outcome = wish._replace(transaction_id=_next_id(wish)), None
+                if outcome is None:
                     new[group].append(wish)
             found.append(wish)
         former: dict[str, Sequence[Former]] = {}
-        for group, some in new.items():
-            former |= former_by_wish([one for one in groups[group] if changed in (None, one.transaction_id)], some)
+        for group, requests in new.items():
+            former |= former_by_wish([old for old in groups[group] if changed in (None, old.transaction_id)], requests)
         return found, former
 
-    def _with_possible_labels(self, wish: Wish, term: str, former: Sequence[Former]) -> tuple[Wish, Sequence[str]]:
-        """A request by the hour with the labels that it can prefer, and the labels that no room has. Its former rooms
-        are preferred, too. A wish that was sent before stays as it was."""
+    def _adjust_preferences(self, wish: Wish, term: str, former: Sequence[Former]) -> tuple[Wish, Sequence[str]]:
+        """Return the request with its preferences adjusted, and the preferred labels that no room has.
+
+        Those labels are dropped, and the rooms in `former` are added as preferences. Only requests with meeting times
+        are adjusted, and a request that was sent before keeps its original requirements.
+        """
         if wish.fit is None or not wish.fit.hours:
             return wish, ()
-        if (kept := self._kept(wish)) is not None:
-            return wish._replace(fit=kept.fit), ()
+        if (outcome := self._outcome(wish)) is not None:
+            return wish._replace(fit=outcome.fit), ()
         opened = self._machine.inventory.terms.get(term)
         labelled = index_of(self._machine.settings.catalog if opened is None else opened.catalog).labelled
-        gone = [label for label in wish.fit.wishes if spelling(label) not in labelled]
-        wishes = [label for label in wish.fit.wishes if label not in gone]
-        wishes += [room for one in former for room in one.rooms if room not in wishes]
-        return wish._replace(fit=wish.fit._replace(wishes=tuple(wishes[:LABELS_ASKED_MAX]))), gone
+        missing = [label for label in wish.fit.wishes if spelling(label) not in labelled]
+        wishes = [label for label in wish.fit.wishes if label not in missing]
+        wishes += [room for old in former for room in old.rooms if room not in wishes]
+        return wish._replace(fit=wish.fit._replace(wishes=tuple(wishes[:LABELS_ASKED_MAX]))), missing
 
-    def _ask(self, wish: Wish, program_id: int, term: str) -> tuple[Result, bool]:
+    def _reserve(self, wish: Wish, program_id: int, term: str) -> tuple[Result, bool]:
         reserve = Reserve(
             wish.transaction_id, wish.faculty_id, self._faculties[wish.faculty_id], program_id, wish.program, term,
             wish.classrooms, wish.labs, fit=wish.fit,
@@ -159,7 +170,7 @@ class Rehearsal:
         if isinstance(decision.answer, Proposal):
             decision = self._machine.decide(Answer(wish.transaction_id, wish.faculty_id, accept=True), self._now_us)
             self._evolve(decision)
-        assert isinstance(decision.answer, Result), "what is accepted has a result"
+        assert isinstance(decision.answer, Result), "accepting a proposal must produce a result"
         return decision.answer, is_known
 
     def _evolve(self, decision: Decision) -> None:
@@ -167,16 +178,19 @@ class Rehearsal:
             self._seq += 1
             self._machine.evolve(event, self._seq, self._now_us)
 
-    def _number(self, faculty_id: int, name: str) -> int:
-        """The number of a program. A new program gets any free number: the one that its faculty will give it does not
-        matter here."""
-        number = self._numbers.get((faculty_id, name))
+    def _program_id(self, faculty_id: int, name: str) -> int:
+        """Return a program's id.
+
+        A new program gets an arbitrary unused id, since the id that its faculty will assign does not affect the
+        preview.
+        """
+        number = self._program_ids.get((faculty_id, name))
         if number is None:
-            number = self._numbers[faculty_id, name] = ID_MAX - len(self._numbers)
+            number = self._program_ids[faculty_id, name] = ID_MAX - len(self._program_ids)
             self._names[faculty_id].add(name)
         return number
 
 
 def _next_id(wish: Wish) -> str:
-    """The id of the same request when it is sent again."""
+    """Derive the transaction id under which the same request is sent again."""
     return str(uuid5(UUID(wish.transaction_id), "again"))

@@ -1,4 +1,4 @@
-"""Reads days of the week as people write them: `LMi`, `Mon,Wed`, `M-F`, `Segunda e quarta`."""
+"""Parse free-text days of the week: `LMi`, `Mon,Wed`, `M-F`, `Segunda e quarta`."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _ENGLISH: Final = {
 _SPANISH: Final = {
     "lu": 0, "ma": 1, "mi": 2, "ju": 3, "vi": 4, "sa": 5, "do": 6, "l": 0, "x": 2, "j": 3, "v": 4, "s": 5, "d": 6,
 }  # fmt: skip
-"""The abbreviations in words of several days, such as `TTh` or `LMiV`; longer ones come first."""
+"""The day abbreviations used in compounds such as `TTh` or `LMiV`. Longer ones come first so that they match first."""
 
 _ENGLISH_WORD: Final = re.compile(f"(?=.*[twrf])(?:{'|'.join(_ENGLISH)})+")
 _SPANISH_WORD: Final = re.compile(f"(?=.*[ljvx])(?:{'|'.join(_SPANISH)}|m)+")
@@ -43,7 +43,7 @@ _UNTIL: Final = frozenset(["-", "a", "to", "bis", "ate", "until", "through"])
 
 
 class Unclear(ValueError):
-    """A text that may have several meanings, or none. `remark` is a sentence about it."""
+    """A day, time, week or date is invalid or ambiguous. `remark` is the diagnostic to show."""
 
     def __init__(self, code: str, *about: str) -> None:
         self.remark = Remark(code, about)
@@ -51,30 +51,30 @@ class Unclear(ValueError):
 
 
 class Weekdays:
-    """Reads the days in the cells of one column. Other cells may make clear what one cell means."""
+    """Parse the weekdays in one column, using all of its cells to resolve ambiguities."""
 
     def __init__(self, cells: Iterable[str]) -> None:
-        """`cells` are in lower case, without accents."""
+        """Infer the column's language and use of dashes from `cells`, which must be lowercase and without accents."""
         words = set[str]()
-        self._is_dash_and = False
+        self._dash_is_separator = False
         for cell in cells:
             words.update(_WORDS.findall(cell))
-            self._is_dash_and = self._is_dash_and or _THREE_JOINED.search(cell) is not None
+            self._dash_is_separator = self._dash_is_separator or _THREE_JOINED.search(cell) is not None
         is_spanish = any(map(_SPANISH_WORD.fullmatch, words))
         self._is_english = not is_spanish and any(map(_ENGLISH_WORD.fullmatch, words))
         self._is_do_sunday = is_spanish or not words.isdisjoint(_SPANISH_NAMES)
 
     def read(self, text: str) -> Sequence[int]:
-        """The days in a text, with 0 for Monday; empty if it has none. Raises Unclear."""
+        """Return the days named in `text`, with 0 for Monday. Raise `Unclear` if they are invalid or ambiguous."""
         days: list[int] = []
         until = ""
         for word in _WORDS.findall(_SECOND_T.sub(r"\1th", text)):
-            if word in _AND or (word == "-" and self._is_dash_and):
+            if word in _AND or (word == "-" and self._dash_is_separator):
                 until = ""
             elif word in _UNTIL:
                 until = word
             else:
-                named = self._named(word)
+                named = self._parse_word(word)
                 if until and days:
                     if named[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named[0] < FRIDAY)):
                         raise Unclear("unclear_dash", text.strip(" ,;"))
@@ -85,7 +85,7 @@ class Weekdays:
             raise Unclear("day_twice", text.strip(" ,;"))
         return days
 
-    def _named(self, word: str) -> Sequence[int]:
+    def _parse_word(self, word: str) -> Sequence[int]:
         if word == "do" and self._is_do_sunday:
             return [SUNDAY]
         if word in _DAYS:
@@ -93,19 +93,19 @@ class Weekdays:
         letters = _ENGLISH if self._is_english else _SPANISH
         found = re.findall("|".join(letters), word)
         if "".join(found) == word:
-            return [letters[one] for one in found]
+            return [letters[abbreviation] for abbreviation in found]
         if _SPANISH_WORD.fullmatch(word) or word == "m":
             raise Unclear("unclear_m")
         raise Unclear("no_day", word)
 
 
 def are_week(letters: str) -> bool:
-    """Whether these letters, the titles of columns, stand for the days from Monday on."""
+    """Return whether single-letter column titles are the initials of the weekdays, starting with Monday."""
     return len(letters) > FRIDAY and any(week.startswith(plain(letters)) for week in _WEEKS)
 
 
 def are_days(cells: Sequence[str]) -> bool:
-    """Whether all cells have days and no times."""
+    """Return whether every cell contains weekdays and no times."""
     texts = list(map(plain, cells))
     reader = Weekdays(texts)
     try:

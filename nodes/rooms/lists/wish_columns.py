@@ -1,4 +1,4 @@
-"""What the columns of lists of wishes and of sections may hold. The rows of a list of sections have hours."""
+"""Column vocabularies for files of requests and for files of sections, whose rows have meeting times."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PROGRAM, CODE, CLASSROOMS, LABS, NEEDS, PREFERENCES = "program", "code", "classr
 GROUP, SHIFT = "group", "shift"
 WEEKS, DATES = "weeks", "dates"
 DEPARTMENT: Final = "department"
-"""It is a part of the course's name if that is a number: `MATH` and `101`."""
+"""The department becomes part of the course name if the course is only a number: `MATH` and `101`."""
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
@@ -88,9 +88,9 @@ SECTIONS: Final = vocabulary(
     (PASSED, "numero no cantidad quantidade class clase meeting 1 2 3 4 5 6"),
     several=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
 )  # fmt: skip
-"""A column with the title `room` has the room of an earlier term, not the number of rooms, so it is passed over."""
+"""The vocabulary of section files. A `room` column is ignored: it holds an earlier term's room, not a count."""
 
 
 def names_codes(title: str) -> bool:
-    """Whether a column has the codes of courses, which stand before the names."""
+    """Return whether a title denotes course codes, which are prepended to the course names."""
     return held_by(title, WISHES) == CODE

@@ -1,4 +1,4 @@
-"""Reads the rows of a list of wishes."""
+"""Parse the rows of a request file."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from projections.rooms.limits import ROOMS_PER_REQUEST_MAX
 
 
 class Asked(NamedTuple):
-    """What a row asks for."""
+    """The rooms that a row requests, with the requesting faculty and program."""
 
     faculty_id: int
     program: str
@@ -30,7 +30,7 @@ class Asked(NamedTuple):
 
 
 class RowReader:
-    """Reads rows one by one. `notes` has remarks about rows that are passed over."""
+    """Parse request rows one at a time. `notes` collects the diagnostics for skipped rows."""
 
     def __init__(self, listing: Listing, faculties: Mapping[int, str], faculty_id: int | None) -> None:
         self._listing = listing
@@ -38,18 +38,18 @@ class RowReader:
         self._names = ", ".join(faculties.values())
         self._faculty_id = faculty_id
         titles = [column.title for column in listing.columns]
-        self._programs = sorted(listing.places(PROGRAM), key=lambda place: not names_codes(titles[place]))
+        self._programs = sorted(listing.places(PROGRAM), key=lambda index: not names_codes(titles[index]))
         self.notes = Remarks(listing.notes)
 
     def program(self, row: Row) -> str:
-        """The name of a row's program, which begins with its code."""
-        parts = [self._listing.cell(row, CODE), *(cell_at(row, place) for place in self._programs)]
-        return reduce(_after, map(composed, parts))
+        """Return the name of a row's program, prefixed with its code."""
+        parts = [self._listing.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
+        return reduce(_join_name, map(composed, parts))
 
     def asked(self, row: Row, problems: Remarks) -> Asked | None:
-        """What a row asks for; None if it asks for nothing or has a problem."""
-        if spoiled := self._listing.spoiled(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
-            problems.extend(spoiled)
+        """Return a row's request, or None if the row is skipped or adds an error to `problems`."""
+        if converted := self._listing.spoiled(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
+            problems.extend(converted)
             return None
         program = self.program(row)
         if not program:
@@ -74,7 +74,7 @@ class RowReader:
         return Asked(faculty_id, program, classrooms, labs or 0, None if fit == ANY else fit)
 
     def _faculty(self, row: Row, problems: Remarks) -> int | None:
-        """The number of a row's faculty; None if there is a problem."""
+        """Return the id of a row's faculty. If it is unknown, add an error and return None."""
         text = self._listing.cell(row, FACULTY)
         if self._faculty_id is None and self._listing.place(FACULTY) is None:
             text = row.sheet or ""
@@ -86,5 +86,5 @@ class RowReader:
         return found
 
 
-def _after(before: str, part: str) -> str:
+def _join_name(before: str, part: str) -> str:
     return part if part.startswith(before) else f"{before} {part}".rstrip()

@@ -1,4 +1,4 @@
-"""The words in titles and types, without regard to case and accents."""
+"""Split column titles and room types into words, ignoring case and accents."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
 def word_set(text: str) -> frozenset[str]:
-    """The words of a vocabulary, from a text with spaces between them. They are spelled as `words_in` gives them."""
+    """Return the set of space-separated words in `text`, which must already be normalized as by `words_in`."""
     return frozenset(text.split())
 
 
 def words_in(text: str) -> list[str]:
-    """The words of a text; `roomName` and `room_name` have two."""
+    """Return the normalized words of `text`. Both `roomName` and `room_name` consist of two words."""
     return _WORD.findall(spelling(_CAPITAL.sub(" ", text)))

@@ -48,17 +48,17 @@ def test_hours_as_people_write_them(typed: str, understood: str) -> None:
     ("typed", "sentence"),
     [
         ("LMV 8-10", "M may be Monday, martes or miércoles: write Mo, Ma or Mi"),
-        ("Seg-Qua 8-10", "seg-qua may be two days or more: write them without a dash"),
-        ("Viernes a lunes 8-10", "viernes a lunes may be two days or more: write them without a dash"),
-        ("Tu 1-3", "it begins before 06:00: write 13-15 or 1-3 pm"),
-        ("Mo 8-10, Mo 9-11", "two of these meetings are at the same time"),
-        ("2M12", "no hours such as Mo 10:00-12:00"),
-        ("MWF", "no hours such as Mo 10:00-12:00"),
-        ("8-10", "no hours such as Mo 10:00-12:00"),
-        ("Lunes 8-10 (quincenal)", "no hours such as Mo 10:00-12:00"),
-        ("Lunes 8-10 semanas 1-8", "semanas is no day"),
+        ("Seg-Qua 8-10", "seg-qua may mean two days or a range of days: list the days without a dash"),
+        ("Viernes a lunes 8-10", "viernes a lunes may mean two days or a range of days: list the days without a dash"),
+        ("Tu 1-3", "the meeting starts before 06:00: write 13-15 or 1-3 pm"),
+        ("Mo 8-10, Mo 9-11", "two of these meetings overlap"),
+        ("2M12", "expected a day and times, such as Mo 10:00-12:00"),
+        ("MWF", "expected a day and times, such as Mo 10:00-12:00"),
+        ("8-10", "expected a day and times, such as Mo 10:00-12:00"),
+        ("Lunes 8-10 (quincenal)", "expected a day and times, such as Mo 10:00-12:00"),
+        ("Lunes 8-10 semanas 1-8", "semanas is not a day of the week"),
         ("TT 9-10", "tt names a day twice"),
-        ("Mo 12-10", "it ends before it begins"),
+        ("Mo 12-10", "the meeting must end after it starts, and by midnight"),
         ("M-F 8-9, M-F 10-11, M-F 12-13, M-F 14-15, M-F 16-17", "more than 21 meetings a week"),
     ],
 )
@@ -73,7 +73,7 @@ def test_a_column_tells_what_one_cell_leaves_open() -> None:
     assert (read("Do 8-10", "Lu 8-10"), read("Do 8-10", "Di 8-10")) == ("SU 08:00-10:00", "TH 08:00-10:00")
     assert read("Seg-Qua 8-10", "Seg-Ter-Qua 8-10") == "MO 08:00-10:00, WE 08:00-10:00"
     assert read("W 6:00-8:50") == read("W 6:00-8:50", "T 2:00-3:15", "F 13:00-14:00") == "WE 06:00-08:50"
-    with pytest.raises(Unclear, match="it may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"):
+    with pytest.raises(Unclear, match="may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"):
         read("W 6:00-8:50", "TTh 2:00-3:15")
 
 

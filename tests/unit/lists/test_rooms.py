@@ -58,7 +58,8 @@ def test_separator_and_encoding_are_recognised(separator: str, encoding: str) ->
 )  # fmt: skip
 def test_a_code_page_that_is_not_western_is_a_problem(names: str, code_page: str) -> None:
     rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
-    with pytest.raises(ListInvalid, match=r"^line 2: neither UTF-8 nor .*: save it as XLSX, or as CSV UTF-8"):
+    message = r"^line 2: the encoding is neither UTF-8 nor .*: save the file as XLSX or as CSV UTF-8"
+    with pytest.raises(ListInvalid, match=message):
         read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode(code_page))
 
 
@@ -100,7 +101,7 @@ def test_headers_of_seven_languages_are_known(header: str) -> None:
     ids=["Polish", "Turkish", "Greek", "Chinese", "Dutch", "Lithuanian"],
 )  # fmt: skip
 def test_an_unknown_header_is_no_room(header: str, rooms: str, columns: str, names: str) -> None:
-    with pytest.raises(ListInvalid, match="is no header") as invalid:
+    with pytest.raises(ListInvalid, match="is not a recognized header") as invalid:
         read(f"{header}\n{rooms}\n")
     assert invalid.value.columns == columns
     found = read(f"{header}\n{rooms}\n", columns=columns)
@@ -127,7 +128,7 @@ def test_titles_empty_rows_and_totals_are_passed_over() -> None:
     rows = [["Aulas del campus norte 2026-1", "", "", ""], empty, *ROWS, empty, ["Total", "", "", "69"]]
     found = read(text(rows))
     assert found.rooms == ROOMS
-    assert [str(note) for note in found.notes if note.code == "no_name"] == ["line 7: no room is named: passed over"]
+    assert [str(note) for note in found.notes if note.code == "no_name"] == ["line 7: skipped: no room name"]
 
 
 def test_a_sheet_gives_what_people_see_in_it() -> None:
@@ -165,12 +166,12 @@ def test_sheets_that_are_named_are_read_together() -> None:
         ("Norte 101", "classroom", "Norte", 40), ("Sur 101", "lab", "Sur", 24),
     ]  # fmt: skip
     assert [str(one) for one in found.problems] == [
-        "sheet Sur, line 4: seats is 'viele', it must be a number from 0 to 10000"
+        "sheet Sur, line 4: seats must be a number from 0 to 10000, not 'viele'"
     ]
     assert not any("sheet" in str(note) for note in read_rooms(file, sheets=["Norte"]).notes)
     for names, sentence in {
-        "Inicio": "sheet Inicio: line 1 is no header: Contenido",
-        "Este": "no sheet is called 'Este'; there are: Inicio, Norte, Sur",
+        "Inicio": "sheet Inicio: line 1 is not a recognized header: Contenido",
+        "Este": "no sheet named 'Este'; available sheets: Inicio, Norte, Sur",
     }.items():
         with pytest.raises(ListInvalid) as invalid:
             read_rooms(file, sheets=["Norte", names])
@@ -220,7 +221,7 @@ def test_numbers_as_programs_and_spreadsheets_write_them() -> None:
     assert [room.id for room in read("aula;cupo\n101.0;40.0\n102.0;\n").rooms] == ["101", "102"]
     assert [room.id for room in read("aula;cupo\n1.0;40.0\n1.1;\n").rooms] == ["1.0", "1.1"]
     [problem] = read("aula;cupo\n2,00E+03;40\n").problems
-    assert str(problem).startswith("line 2: room is 2,00E+03, a number that a spreadsheet made shorter: ")
+    assert str(problem).startswith("line 2: room is in scientific notation, 2,00E+03: ")
 
 
 @pytest.mark.parametrize("name", ["1-2", "01-FEB", "3-Mac", "1.02", "10/3", "2-Lab", "MAR-10", "1 Sur"])
@@ -232,12 +233,12 @@ def test_a_name_that_no_spreadsheet_writes_for_a_date_is_a_room(name: str) -> No
     ("data", "sentence"),
     [
         (b"PK\x03\x04 and no more", "cannot be read"),
-        (text(ROWS[1:]).encode(), "line 1 is no header: 01402,Aula,Diseño,45"),
+        (text(ROWS[1:]).encode(), "line 1 is not a recognized header: 01402,Aula,Diseño,45"),
         (b"Sede,Edificio\nNorte,A\n", "no column for rooms: found Sede, Edificio"),
         (text(ROWS[:1]).encode(), "no rooms below the header"),
         (workbook([]), "the file is empty"),
-        (b"Rooms: 6\nDays: 5\n", "no table: "),
-        (b'<?xml version="1.0"?><rooms/>', "this is XML or HTML: "),
+        (b"Rooms: 6\nDays: 5\n", "no table found: "),
+        (b'<?xml version="1.0"?><rooms/>', "the file is XML or HTML: "),
         (b"\xef\xbb\xbf\r\n", "the file is empty"),
         (b"aula,edificio\n" + b"".join(b"%d,A\n" % number for number in range(30_000)), "more than 30000 rows"),
     ],
@@ -271,10 +272,10 @@ def test_a_running_number_is_no_room() -> None:
 def test_a_running_code_is_no_room_if_the_names_tell_rooms_apart() -> None:
     found = read("room_id,room_name,block\nR01,410,A\nR02,406,A\nR03,410,B\n")
     assert [room.id for room in found.rooms] == ["A 410", "A 406", "B 410"]
-    assert "rooms are called by the column room_name, not by room_id" in map(str, found.notes)
+    assert "room names are taken from column room_name, not from room_id" in map(str, found.notes)
     found = read("room_id,room_name,block\nR01,Lab,A\nR02,Lab,A\n")
     assert [room.id for room in found.rooms] == ["R01", "R02"]
-    assert "rooms are called by the column room_id, not by room_name" in map(str, found.notes)
+    assert "room names are taken from column room_id, not from room_name" in map(str, found.notes)
 
 
 def test_blanks_and_capitals_make_no_second_building() -> None:
@@ -314,8 +315,8 @@ def test_a_type_spelled_wrong_is_what_it_looks_like() -> None:
     found = read("aula;tipo\nA;Labratorio\nB;Oficinna\nC;Aula\nD;clasroom\nE;Officer\n")
     assert [(room.id, room.kind) for room in found.rooms] == [("A", "lab"), ("C", "classroom"), ("D", "classroom")]
     assert {
-        "line 2: type 'Labratorio' looks like laboratorio, spelled wrong", "line 2: type 'Labratorio': lab",
-        "line 3: type 'Oficinna': left out", "line 6: type 'Officer' looks like office, spelled wrong",
+        "line 2: type 'Labratorio' looks like a misspelling of laboratorio", "line 2: type 'Labratorio': lab",
+        "line 3: type 'Oficinna': left out", "line 6: type 'Officer' looks like a misspelling of office",
     } <= {*map(str, found.notes)}  # fmt: skip
 
 
@@ -385,8 +386,8 @@ def test_owners_that_are_no_faculty_are_named_once_and_lock_nothing() -> None:
     assert found.catalog is not None
     assert [str(note) for note in found.notes if note.code.startswith("kept")] == [
         "line 5: kept for Facultad de Ciencias",
-        "lines 2, 3 and 4: for any faculty, because none is called Física, Rectorado; there are: "
-        "Ingeniería, Facultad de Ciencias, Artes, Letras y Cine",
+        "lines 2, 3 and 4: open to all faculties, because there is no faculty named Física, Rectorado; "
+        "known faculties: Ingeniería, Facultad de Ciencias, Artes, Letras y Cine",
     ]
 
 

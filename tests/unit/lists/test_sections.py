@@ -65,7 +65,7 @@ def test_a_group_has_one_room_for_all_its_hours() -> None:
     text = "Programa;Grupo;Cupo;Horario\nFísica;01;40;Mi 8-10\nFísica;02;40;Lu 8-10\nFísica;01;40;Lu 8-10\n"
     found = read(text + "Física;01;40;Mi 8-10\n")
     assert sections(found) == [("Física", "01", "MO 08:00-10:00, WE 08:00-10:00"), ("Física", "02", "MO 08:00-10:00")]
-    assert [str(note) for note in found.notes] == ["line 5: the same as an earlier row: counted once"]
+    assert [str(note) for note in found.notes] == ["line 5: duplicate of an earlier row: counted once"]
     assert list(found.typed.values()) == ["Mi 8-10; Lu 8-10", "Lu 8-10"]
     assert len(read(text, apart=True).wishes) == 3
     ungrouped = read("Programa;Cupo;Horario\nFísica;40;Lu 8-10\nFísica;40;Lu 8-10\n")
@@ -87,7 +87,7 @@ def test_unclear_rows_are_left_out_with_their_whole_group() -> None:
 def test_rows_without_hours_get_no_room() -> None:
     found = read("Programa;Grupo;Horario\nFísica;01;Lu 8-10\nArte;01;TBA\nCanto;01;\n")
     assert len(found.wishes) == 1
-    assert [str(note) for note in found.notes] == ["lines 3 and 4: no hours: no room is asked for"]
+    assert [str(note) for note in found.notes] == ["lines 3 and 4: skipped: no meeting times"]
 
 
 def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
@@ -103,7 +103,7 @@ def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
     ],
 )
 def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells: str, columns: str) -> None:
-    with pytest.raises(ListInvalid, match="the column Franja has times") as invalid:
+    with pytest.raises(ListInvalid, match="column Franja contains times") as invalid:
         read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n")
     assert invalid.value.columns == f"program,seats,{columns}"
     assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").wishes[0].classrooms == 1
@@ -145,7 +145,7 @@ def test_a_column_of_weeks_says_when_rooms_are_needed() -> None:
     number_of_weeks = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;14\n")
     assert in_weeks(number_of_weeks) == [("MO 08:00-10:00", "")]
     unclear = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;1-7\nArte;01;Lu 8-10;impares\n")
-    assert str(unclear.left_out[0].why[0]) == "line 3: no weeks of a term, such as 1-7 or 1,3,5: impares"
+    assert str(unclear.left_out[0].why[0]) == "line 3: invalid term weeks impares: expected a form such as 1-7 or 1,3,5"
 
 
 DATED = "Unidade;Turno;Dia da semana;Início;Fim;Data\n"
@@ -165,7 +165,7 @@ def test_a_row_for_each_date_becomes_one_request_with_its_weeks() -> None:
     assert in_weeks(read(text, first_day=first_day, apart=True)) == expected
     without = read(text)
     assert in_weeks(without) == [("MO 08:00-10:00, WE 08:00-10:00", ""), ("MO 08:00-10:00", "")]
-    assert str(without.notes[0]) == "the column Data counts only if the first day of the term is given (--from)"
+    assert str(without.notes[0]) == "column Data is ignored unless the first day of the term is given (--from)"
 
 
 def test_a_group_keeps_one_room_though_its_days_have_other_holidays() -> None:
@@ -181,8 +181,8 @@ def test_a_group_keeps_one_room_though_its_days_have_other_holidays() -> None:
 @pytest.mark.parametrize(
     ("cell", "why"),
     [
-        ("09/01/2022", "09/01/2022 may be in two months: write the year first, as in 2026-08-03"),
-        ("2022-08-31", "2022-08-31 is in none of the term's weeks"), ("2022-02-30", "2022-02-30 is no date"),
+        ("09/01/2022", "day and month are ambiguous in 09/01/2022: write the year first, as in 2026-08-03"),
+        ("2022-08-31", "2022-08-31 is outside the term"), ("2022-02-30", "2022-02-30 is not a valid date"),
     ],
 )  # fmt: skip
 def test_a_date_that_says_no_week_is_left_out(cell: str, why: str) -> None:

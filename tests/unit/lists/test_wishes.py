@@ -60,9 +60,9 @@ def test_problems_are_named_with_their_line() -> None:
     rows = "Letras;Física;1\n1;Física;dos\n1;Física;0\n1;;1\n1;Física;1001\n"
     found = read(f"Facultad;Programa;Aulas\n{rows}")
     assert [str(problem) for problem in found.problems] == [
-        "line 2: no faculty is called 'Letras'; there are: Ingeniería, Artes",
-        "line 3: classrooms is 'dos', it must be a number from 0 to 1000",
-        "line 6: classrooms is '1001', it must be a number from 0 to 1000",
+        "line 2: no faculty named 'Letras'; known faculties: Ingeniería, Artes",
+        "line 3: classrooms must be a number from 0 to 1000, not 'dos'",
+        "line 6: classrooms must be a number from 0 to 1000, not '1001'",
     ]
     assert [(note.code, note.lines) for note in found.notes] == [("no_rooms", (4,)), ("no_program", (5,))]
     with pytest.raises(ListInvalid, match="no column for faculties"):
