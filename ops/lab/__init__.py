@@ -1,1 +1,1 @@
-"""Whatever builds a cluster of its own: demo, drills, simulator, report, benchmarks, proofs."""
+"""Tools that run their own throwaway cluster: the demo, failure drills, the simulator and the performance report."""

@@ -1,4 +1,4 @@
-"""`aulario demo`: a whole cluster, the reference load, a primary killed half way, and what the logs say."""
+"""`aulario demo`: run the reference load on a new cluster, kill the primary halfway through, and check the logs."""
 
 from __future__ import annotations
 
@@ -42,16 +42,17 @@ COLUMNS = (
 
 
 @click.command()
-@click.option("--seed", type=click.IntRange(0), help="Draw the same requests again (default: a new seed, printed).")
+@click.option("--seed", type=click.IntRange(0), help="Seed for the generated requests (default: random, and printed).")
 @click.option("--dir", "directory", type=click.Path(file_okay=False, path_type=Path),
-              help="Make the cluster there, in a new directory, and keep it.")  # fmt: skip
+              help="Create the cluster in this new directory and keep it.")  # fmt: skip
 @output_option(TABLE, JSON)
 def demo(seed: int | None, directory: Path | None, output: str) -> None:
-    """Run a whole cluster and the reference load: ten faculties, five programs each, both patterns.
+    """Run the reference load on a new cluster: ten faculties with five programs each, using both patterns.
 
-    After half of the results the primary is killed. At the end the logs of both servers are checked, and
-    the last line is the command that shows the rooms in a browser.
-    Exit code 4 if anything was lost, granted twice or differs, 3 if a program never learnt its result.
+    The primary is killed after half of the results. At the end, the logs of both servers are checked and
+    the command that shows the rooms in a browser is printed.
+    Exits with 4 if a result was lost, a room was granted twice or the logs differ, and with 3 if a program
+    never received its result.
 
     \b
     Examples:
@@ -61,14 +62,14 @@ def demo(seed: int | None, directory: Path | None, output: str) -> None:
     began_s = time.monotonic()
     seed = secrets.randbits(32) if seed is None else seed
     interrupt_on_signals()
-    _tell(f"seed {seed}")
-    with _directory(directory) as place:
-        config = prepare(place, base_port=free_base_port(), pattern=BOTH, overrides={})
-        with running_cluster(place, config, shared=True) as cluster, opened_stage(cluster) as stage:
-            _tell(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
-                  f"{len(config.faculties)} faculties")  # fmt: skip
+    click.echo(f"seed {seed}", err=True)
+    with _directory(directory) as cluster_dir:
+        config = prepare(cluster_dir, base_port=free_base_port(), pattern=BOTH, overrides={})
+        with running_cluster(cluster_dir, config, shared=True) as cluster, opened_stage(cluster) as stage:
+            click.echo(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
+                       f"{len(config.faculties)} faculties", err=True)  # fmt: skip
             failover_ms = run_load(stage, draw_load(config, seed))
-            until(lambda: at_rest(config), SETTLED_WITHIN_S)  # if not, the comparison will say how they differ
+            until(lambda: at_rest(config), SETTLED_WITHIN_S)  # on timeout, the summary reports the difference
             summary = summarise(stage, failover_ms)
     summary |= {"seconds": round(time.monotonic() - began_s, 2), "seed": seed}
     outcome, exit_code = _verdict(summary)
@@ -81,69 +82,69 @@ def demo(seed: int | None, directory: Path | None, output: str) -> None:
                 click.echo(f"{key:<14} {value}")
     if exit_code != OK:
         raise Stopped(outcome, exit_code)
-    _tell(f"to see these rooms in a browser: {_command_that_shows(place)}")
+    click.echo(f"to see these rooms in a browser: {_up_command(cluster_dir)}", err=True)
 
 
-def _command_that_shows(place: Path) -> str:
-    """For a shell: in a checkout the command is on no path, and was called by its own."""
-    command = pasteable_command("up", (), pasteable_option("--dir", place))
+def _up_command(cluster_dir: Path) -> str:
+    """Return a pasteable `aulario up` command, using the invoked path if `aulario` is not on PATH."""
+    command = pasteable_command("up", (), pasteable_option("--dir", cluster_dir))
     called = sys.argv[0]
-    is_elsewhere = shutil.which("aulario") is None and Path(called).name == "aulario"
-    return command.replace("aulario", shlex.quote(called), 1) if is_elsewhere else command
+    is_off_path = shutil.which("aulario") is None and Path(called).name == "aulario"
+    return command.replace("aulario", shlex.quote(called), 1) if is_off_path else command
 
 
 def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
-    """In a sentence, and as an exit code."""
+    """Return the demo's outcome as a message and an exit status."""
     if summary["violations"] or not summary["logs_equal"]:
-        return "the logs do not bear out what the programs were told", INTEGRITY
+        return "the log check failed: the logs differ, break an invariant or contradict a client's result", INTEGRITY
     if summary["unknown"]:
-        return f"{summary['unknown']} programs never learnt their result", UNREACHABLE
-    return "every promise was kept", OK
-
-
-def _tell(sentence: str) -> None:
-    click.echo(sentence, err=True)
+        return f"{summary['unknown']} programs never received their result", UNREACHABLE
+    return "all guarantees held", OK
 
 
 @contextmanager
-def _directory(wanted: Path | None) -> Iterator[Path]:
-    """The directory that was asked for, or a temporary one, which stays unless this is interrupted."""
-    if wanted is not None:
-        if is_cluster(wanted.absolute()):
-            raise Stopped(f"{wanted} is a cluster's own directory: the demo makes one in a new directory", REFUSED)
-        yield wanted.absolute()
+def _directory(requested: Path | None) -> Iterator[Path]:
+    """Yield the requested directory, or a temporary one that is removed only if the demo is interrupted."""
+    if requested is not None:
+        if is_cluster(requested.absolute()):
+            raise Stopped(f"{requested} already contains a cluster: give the demo a new directory", REFUSED)
+        yield requested.absolute()
         return
     with scratch_directory("demo") as scratch:
         yield scratch.path
-        scratch.is_kept = True  # the last line says how to see the rooms
+        scratch.is_kept = True  # the final output line refers to this directory
 
 
 def run_load(stage: Stage, wishes: Sequence[Wish]) -> float | None:
-    """Ask for everything, with SIGKILL for the primary after half of the results; bring it back. How many ms it took
-    from there to the next primary's first result, as a program saw it."""
+    """Send all requests, kill the primary with SIGKILL after half of the results, and restart it at the end.
+
+    Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
+    """
     primary, half = stage.primary(), len(wishes) // 2
     numbers, killed_us = count(1), 0
 
-    def on_told(_: Told) -> None:
+    def on_result(_: Told) -> None:
         nonlocal killed_us
         if next(numbers) == half:
             stage.kill(primary)
             killed_us = read_clock().boot_us
             stage.journal.await_epoch_after(primary["epoch"])
-            _tell(f"killed server {primary['name']} (pid {primary['pid']}), the primary, after {half} results")
+            click.echo(
+                f"killed server {primary['name']} (pid {primary['pid']}), the primary, after {half} results", err=True
+            )
 
-    stage.ask(wishes, len(stage.config.faculties), on_told)
+    stage.ask(wishes, len(stage.config.faculties), on_result)
     stage.heal(primary["name"])
     first = stage.journal.new_result
     return None if first is None else round((first.boot_us - killed_us) / 1_000, 1)
 
 
 def summarise(stage: Stage, failover_ms: float | None) -> dict[str, Any]:
-    """The result of the demo: counts of what programs saw, and the checker's verdict on the real logs.
+    """Count the results that programs received and check them against the servers' logs.
 
-    lost         ACCEPTED results that do not stand in both logs as they were told
-    duplicates   transactions decided twice, or rooms granted twice
-    violations   everything the checker objects to, the two above included
+    lost: ACCEPTED results that are missing from either log or are recorded differently.
+    duplicates: Transactions decided twice, and rooms granted twice.
+    violations: All invariant violations, including the two kinds above.
     """
     config, statuses = stage.config, _statuses(stage.told)
     broken: Counter[str] = Counter()
@@ -163,22 +164,22 @@ def summarise(stage: Stage, failover_ms: float | None) -> dict[str, Any]:
     }
 
 
-def _statuses(told: Iterable[Told]) -> Counter[str]:
-    return Counter(COUNTED.get(one.status, "unknown") for one in told)
+def _statuses(results: Iterable[Told]) -> Counter[str]:
+    return Counter(COUNTED.get(result.status, "unknown") for result in results)
 
 
 def _rows(stage: Stage) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
-        own = [told for told in stage.told if told.faculty_id == faculty.id]
+        faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
         granted = [seen for seen in stage.journal.accepted if seen.faculty_id == faculty.id]
-        statuses = _statuses(own)
+        statuses = _statuses(faculty_results)
         yield {
             "faculty": f"{faculty.id} {faculty.name}",
             "pattern": faculty.pattern,
-            "programs": len(own),
+            "programs": len(faculty_results),
             **{name: statuses[name] for name in (*COUNTED.values(), "unknown")},
             "classrooms": sum(len(seen.classrooms) for seen in granted),
             "labs": sum(len(seen.labs) for seen in granted),
             "mobile labs": sum(len(seen.mobile) for seen in granted),
-            "mean ms": round(sum(told.us for told in own) / 1_000 / len(own), 1),
+            "mean ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }

@@ -1,4 +1,4 @@
-"""What an instrument found, and how its command shows it."""
+"""The result of a series of test runs, and its command-line output."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ops.terminal.output import JSON, print_json
 
 @dataclass(slots=True, frozen=True)
 class Failure:
-    """One run that broke a promise: what was seen, and the command or file that shows it again."""
+    """A run that violated a guarantee: a description (`what`), and the command or file that reproduces it."""
 
     what: str
     replay: str
@@ -21,7 +21,7 @@ class Failure:
 
 @dataclass(slots=True, frozen=True)
 class Outcome:
-    """`runs` runs in `seconds`; `failures` is empty if every promise held. `details` are further figures."""
+    """The result of a series of runs. `failures` is empty if all guarantees held; `details` has further statistics."""
 
     name: str
     runs: int
@@ -31,11 +31,11 @@ class Outcome:
 
 
 class NotPermitted(Exception):
-    """This host lacks what an instrument needs; the sentence says what."""
+    """This host lacks a capability or permission that the run needs. The message names it."""
 
 
 def show(outcome: Outcome, output: str) -> None:
-    """Print an outcome for a person, or as one JSON object."""
+    """Print an outcome as text or as a single JSON object."""
     if output == JSON:
         print_json(asdict(outcome))
         return

@@ -1,6 +1,6 @@
-"""The reference load (A2): every faculty's programs ask for rooms, the faculties all at once.
+"""The reference load (A2): the programs of all faculties request rooms concurrently.
 
-What is asked follows from a seed alone.
+The requests are determined by the seed alone.
 """
 
 from __future__ import annotations
@@ -14,11 +14,10 @@ from nodes.rooms.clients.program_crowd import Wish
 
 
 def draw_load(config: ClusterConfig, seed: int) -> list[Wish]:
-    """One program of each faculty after the other: 7 to 10 classrooms and 2 to 4 labs for every one, the same for the
-    same seed."""
-    drawn = random.Random(seed)
-    of_each = [
-        [Wish(faculty, draw_request(drawn, name)) for name in faculty.programs.values()]
+    """Generate one request per program, for 7 to 10 classrooms and 2 to 4 labs, interleaving the faculties."""
+    rng = random.Random(seed)
+    by_faculty = [
+        [Wish(faculty, draw_request(rng, name)) for name in faculty.programs.values()]
         for faculty in config.faculties
     ]
-    return [wish for wish in chain.from_iterable(zip_longest(*of_each)) if wish is not None]
+    return [request for request in chain.from_iterable(zip_longest(*by_faculty)) if request is not None]

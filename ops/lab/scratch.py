@@ -1,4 +1,4 @@
-"""A place on this host for a cluster that serves one purpose: a directory that is gone afterwards, and free ports."""
+"""Temporary directories and free port ranges for throwaway clusters on this host."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ from ops.lab.outcome import NotPermitted
 from ops.terminal.exits import UNREACHABLE, Stopped
 
 BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
-"""Below the ports that the system hands out by itself."""
+"""The candidate base ports, all below the kernel's ephemeral port range."""
 
 CLAIMS_KEPT: Final = 3
 _claims: dict[int, int] = {}
-"""The bases that this process was given last, and the file descriptors that claim them."""
+"""The base ports most recently claimed by this process, mapped to the file descriptors that hold the claims."""
 
 
 @dataclass(slots=True)
 class Scratch:
-    """Where it is, and whether it is kept to show what went wrong."""
+    """A temporary directory. Set `is_kept` to prevent its removal, for example to investigate a failure."""
 
     path: Path
     is_kept: bool = False
@@ -38,25 +38,29 @@ class Scratch:
 
 @contextmanager
 def scratch_directory(purpose: str) -> Iterator[Scratch]:
-    """A new directory. If the block fails it stays, and stderr says where; not after Ctrl-C, nor if this host does not
-    permit what was tried."""
-    made = Scratch(Path(tempfile.mkdtemp(prefix=f"aulario-{purpose}-")))
+    """Create a temporary directory and remove it on exit.
+
+    If the block raises, the directory is kept and its path is printed to stderr, except on Ctrl-C or `NotPermitted`.
+    """
+    scratch = Scratch(Path(tempfile.mkdtemp(prefix=f"aulario-{purpose}-")))
     try:
-        yield made
+        yield scratch
     except Exception as error:
-        made.is_kept = not isinstance(error, NotPermitted)
-        if made.is_kept:
-            click.echo(f"the cluster's directory is kept: {made.path}", err=True)
+        scratch.is_kept = not isinstance(error, NotPermitted)
+        if scratch.is_kept:
+            click.echo(f"the cluster's directory is kept: {scratch.path}", err=True)
         raise
     finally:
-        if not made.is_kept:
+        if not scratch.is_kept:
             with undisturbed():
-                shutil.rmtree(made.path)
+                shutil.rmtree(scratch.path)
 
 
 def free_base_port(ports: int = BASE_PORTS) -> int:
-    """A base from which so many ports are all free now. Another process that asks is given another one, as long as
-    there are enough. Raises Stopped if there is none."""
+    """Return the first port of a range of `ports` free ports, or raise `Stopped` if there is none.
+
+    Concurrent processes get different ranges as long as enough are available.
+    """
     begin = secrets.randbelow(len(BASE_PORTS_TRIED))
     bases: list[int] = [*BASE_PORTS_TRIED[begin:], *BASE_PORTS_TRIED[:begin]]
     claimed_by_others: list[int] = []
@@ -66,12 +70,17 @@ def free_base_port(ports: int = BASE_PORTS) -> int:
                 return base
             claimed_by_others.append(base)
     if not claimed_by_others:
-        raise Stopped(f"no {ports} free ports in a row between {BASE_PORTS_TRIED[0]} and 32000", UNREACHABLE)
+        raise Stopped(
+            f"could not find {ports} consecutive free ports between {BASE_PORTS_TRIED[0]} and 32000", UNREACHABLE
+        )
     return claimed_by_others[0]
 
 
 def _claim(base: int) -> bool:
-    """Whether no other process on this host has claimed it: its ports are free until something listens there."""
+    """Reserve a base port host-wide, and return False if another process has already reserved it.
+
+    A reservation is needed because the ports appear free until the cluster listens on them.
+    """
     if base not in _claims:
         claim = socket.socket(socket.AF_UNIX)
         try:

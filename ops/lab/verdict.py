@@ -1,4 +1,4 @@
-"""What clients saw against what the logs say, once a cluster is at rest."""
+"""Compare the results that clients received with the servers' logs, once the cluster is quiescent."""
 
 from __future__ import annotations
 
@@ -24,17 +24,19 @@ SHOWN_MAX = 5
 
 @dataclass(slots=True, frozen=True)
 class Verdict:
-    """The checker's findings, and what the cluster did meanwhile.
+    """The findings of the log check, and statistics for the period under load.
 
-    requests, results   transactions that clients began, and those that ended
-    lost                ACCEPTED results that do not stand in the log as they were told
-    duplicates          rooms granted twice, or transactions decided twice
-    unknown             transactions without an answer
-    stale_results       results that stand before what had ended when they were asked for
-    contradictions      results told again otherwise, or refused as invalid
-    violations          everything the checker objects to, in sentences
-    epochs, expired     epochs begun and holds expired since the load began
-    clock_anomalies     jumps of the primary's wall clock that it noted since then
+    requests: Transactions that clients started.
+    statuses: Completed transactions by status.
+    lost: ACCEPTED results that are missing from the log or are recorded differently.
+    duplicates: Rooms granted twice, and transactions decided twice.
+    unknown: Transactions that never got a reply.
+    stale_results: Results ordered in the log before a transaction that had completed when they were requested.
+    contradictions: Results that changed when repeated, and requests rejected as invalid.
+    violations: A message for each invariant violation.
+    epochs: Epochs started since the load began.
+    expired: Holds that expired since the load began.
+    clock_anomalies: Wall-clock jumps that the primary logged since the load began.
     """
 
     requests: int
@@ -53,35 +55,36 @@ class Verdict:
 
     @property
     def results(self) -> int:
-        """Transactions that ended, each once."""
+        """The number of completed transactions."""
         return sum(self.statuses.values())
 
     def broken(self) -> list[str]:
-        """One sentence for each promise that does not hold."""
+        """Return a message for each violated guarantee."""
         counts = {
             "lost": self.lost, "granted or decided twice": self.duplicates,
             "never answered": self.unknown, "stale": self.stale_results,
         }  # fmt: skip
-        sentences = [f"{count} {what}" for what, count in counts.items() if count]
+        messages = [f"{count} {what}" for what, count in counts.items() if count]
         if not self.logs_equal:
-            sentences.append("the logs differ")
-        return sentences + list(self.contradictions[:SHOWN_MAX]) + list(self.violations[:SHOWN_MAX])
+            messages.append("the logs differ")
+        return messages + list(self.contradictions[:SHOWN_MAX]) + list(self.violations[:SHOWN_MAX])
 
 
 def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> Verdict:
-    """Hold the journals of drained loads against the logs of a cluster at rest.
+    """Check the journals of drained loads against the cluster's logs.
 
-    A cluster that looks healed may have a change of its register under way yet (a shrink that the witness hears of
-    only now): its logs have the time of coming to rest to be equal in.
+    A cluster that looks recovered may still be changing its in-sync set (the witness may receive a removal late), so
+    the logs get up to `AT_REST_WITHIN_S` to become equal.
     """
-    logs_equal = until(lambda: at_rest(config) and _logs_equal(config), AT_REST_WITHIN_S, loads)
+    data_dirs = tuple(server.data for server in config.servers)
+    logs_equal = until(lambda: at_rest(config) and first_difference(data_dirs) is None, AT_REST_WITHIN_S, loads)
     journals = [load.journal for load in loads]
     epochs: list[kernel.EpochStarted] = []
-    others: Counter[str] = Counter()
+    event_counts: Counter[str] = Counter()
     with opened(config.servers[0].data) as log:
         for batch in committed(log, began_seq + 1):
             for entry in batch.entries:
-                others[entry.type] += 1
+                event_counts[entry.type] += 1
                 if entry.application == kernel.APPLICATION:
                     event = kernel.read(entry)
                     if isinstance(event, kernel.EpochStarted):
@@ -96,22 +99,21 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
         duplicates=broken["double-grant"] + broken["one-outcome"],
         unknown=sum(load.in_flight for load in loads),
         stale_results=len(stale(chain.from_iterable(journal.spans for journal in journals))),
-        contradictions=[sentence for journal in journals for sentence in journal.contradictions],
-        violations=[f"seq {seq}: {rule}: {sentence}" for seq, rule, sentence in violations],
+        contradictions=[message for journal in journals for message in journal.contradictions],
+        violations=[f"seq {seq}: {rule}: {message}" for seq, rule, message in violations],
         logs_equal=logs_equal,
         epochs=epochs,
-        expired=others["Expired"],
-        clock_anomalies=others["ClockAnomaly"],
+        expired=event_counts["Expired"],
+        clock_anomalies=event_counts["ClockAnomaly"],
         events=events,
     )
 
 
-def _logs_equal(config: ClusterConfig) -> bool:
-    return first_difference(tuple(server.data for server in config.servers)) is None
-
-
 def drain(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
-    """Let every transaction end; return when they have, or their time is up, and the cluster is at rest."""
+    """Stop starting transactions, then wait for those in flight and for the cluster to become quiescent.
+
+    Both waits have a timeout, after which the function returns normally.
+    """
     for load in loads:
         load.drain()
     until(lambda: all(load.in_flight == 0 for load in loads), DRAINED_WITHIN_S, loads)
@@ -120,7 +122,10 @@ def drain(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
 
 
 def until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLoad] = ()) -> bool:
-    """Whether the fact came true in time. Raises what ended a load."""
+    """Poll `fact` and return whether it became true within `within_s`.
+
+    Re-raise the exception of any load that fails.
+    """
     deadline_s = time.monotonic() + within_s
     while not fact():
         for load in loads:
@@ -133,19 +138,21 @@ def until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLo
 
 
 def head_seq(config: ClusterConfig) -> int:
-    """The last event of the first server's log."""
+    """Return the sequence number of the last event in the first server's log."""
     with opened(config.servers[0].data) as log:
         return log.head().seq
 
 
 def epoch_of(config: ClusterConfig) -> int:
-    """The highest epoch that a server knows."""
+    """Return the highest epoch that any server reports."""
     return max(server["epoch"] or 0 for server in observe(config)["servers"])
 
 
 def at_rest(config: ClusterConfig, epoch: int = 0) -> bool:
-    """Every server holds the same log, and knows that all of it is committed. `epoch` stands in it, of
-    which the register knows before the log does."""
+    """Return whether all servers have the same log, fully committed and in `epoch` or later.
+
+    The epoch is checked because servers report a new epoch before it appears in the log.
+    """
     ends = set()
     for server in config.servers:
         with opened(server.data) as log:

@@ -1,1 +1,1 @@
-"""Faults done on purpose to a cluster of its own under load."""
+"""Failure drills: inject faults into a throwaway cluster under load."""

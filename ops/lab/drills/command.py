@@ -1,4 +1,4 @@
-"""`aulario drill`: a fault done on purpose to a cluster of its own under load, and what it was like for the clients."""
+"""`aulario drill`: inject a fault into a throwaway cluster under load, and measure its effect on clients."""
 
 from __future__ import annotations
 
@@ -40,26 +40,26 @@ from ops.terminal.output import JSON, TABLE, output_option, print_json, print_ta
 from ops.terminal.streams import telling
 
 FACULTIES: Final = 4
-"""Two speak async, two lbb."""
+"""Two faculties use the async pattern and two use lbb."""
 
 PROGRAMS: Final = 4
 CLIENTS: Final = 4
 REST_MS: Final = 50
-"""Clients rest while the cluster only heals: a server that comes back has to catch up with them."""
+"""The clients' pause between requests while the cluster recovers, so that a restarted server can catch up."""
 
 FULL_LOAD: Final = 1_000_000
-"""More transactions than clients begin before the next server leads."""
+"""The number of transactions to send without pauses: more than clients can start before a failover completes."""
 
 STRIKE_AFTER_S: Final = (0.1, 0.8)
-"""Between full load on a cluster in sync and the fault; drawn evenly."""
+"""The range of the uniformly random delay between reaching full load and injecting the fault."""
 
 CYCLES_A_CLUSTER: Final = 25
-"""Then a new cluster is begun: a server that comes back reads its whole log, and that grows with every cycle."""
+"""The number of cycles per cluster. A restarted server reads its whole log, which grows with every cycle."""
 
 PARTITION_MS: Final = 2_000
 FREEZE_MS: Final = 3_000
 FREEZE_MS_MIN: Final = 2 * PROFILES["default"].grace_ms
-"""A shorter freeze may be over before the backup takes it for a death."""
+"""A shorter freeze may end before the backup considers the primary dead."""
 
 COLUMNS: Final = (
     "requests", "results", "lost", "duplicates", "unknown", "detect_ms", "promote_ms", "first_reply_ms",
@@ -68,7 +68,7 @@ COLUMNS: Final = (
 
 PAUSES_TITLE: Final = (
     "Longest time without a result "
-    f"(a program whose faculty goes asks again when its patience ends, after {PROGRAM_PATIENCE_US // 1_000_000} s)"
+    f"(if its faculty goes down, a program retries after a timeout of {PROGRAM_PATIENCE_US // 1_000_000} s)"
 )
 RESTART_COLUMNS: Final = ("requests", "results", "lost", "duplicates", "unknown", "stale_results")
 
@@ -78,24 +78,24 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 def _drill_options(command: Command) -> Command:
     for option in (
         output_option(TABLE, JSON),
-        click.option("--seed", type=click.IntRange(0), help="Draw the same moments again (default: new, printed)."),
-        click.option("--cycles", type=click.IntRange(1), default=1, show_default=True, help="How often."),
+        click.option("--seed", type=click.IntRange(0), help="Seed for the timing (default: random, and printed)."),
+        click.option("--cycles", type=click.IntRange(1), default=1, show_default=True, help="Number of repetitions."),
     ):
         command = option(command)
     return command
 
 
-_engine_option = click.option("--engine", is_flag=True, help="With a NATS server that holds the log.")
+_engine_option = click.option("--engine", is_flag=True, help="Store the log in a NATS server.")
 
 
 @click.group()
 def drill() -> None:
-    """Practise a failure on a scratch cluster under load and measure it at the clients.
+    """Inject a failure into a throwaway cluster under load and measure its effect on clients.
 
-    One table: requests, results, what was lost, duplicated, never answered or stale, and in ms the median of
-    what detecting, promoting and the first reply of the next primary took, or the longest pauses. With -o json
-    one object.
-    Exit code 4 if a promise was broken, 3 if nobody took over.
+    Prints the numbers of requests, results, and lost, duplicated, unanswered and stale results, followed by
+    the median milliseconds to detect the failure, promote the backup and get its first reply, or by the
+    longest pauses. With -o json, prints one object.
+    Exits with 4 if a guarantee was violated, and with 3 if no server took over.
 
     \b
     Example:
@@ -120,11 +120,11 @@ def kill_primary(cycles: int, seed: int | None, output: str, engine: bool) -> No
 
 @drill.command()
 @click.option("--for", "freeze_ms", type=click.IntRange(FREEZE_MS_MIN), default=FREEZE_MS, show_default=True,
-              help="How long, in ms.")  # fmt: skip
+              help="Duration of the freeze in milliseconds.")  # fmt: skip
 @_drill_options
 @_engine_option
 def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: bool) -> None:
-    """Freeze the primary under load (SIGSTOP) and let it go on; nothing it says late may count.
+    """Freeze the primary under load (SIGSTOP), then resume it; its late messages must have no effect.
 
     \b
     Examples:
@@ -138,7 +138,7 @@ def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: b
 @drill.command()
 @_drill_options
 def partition(cycles: int, seed: int | None, output: str) -> None:
-    """Cut the primary off from everybody but the clients beside it, which must get no result.
+    """Isolate the primary from everything but the clients on its own host, which must get no results.
 
     \b
     Examples:
@@ -153,42 +153,42 @@ def partition(cycles: int, seed: int | None, output: str) -> None:
 @drill.command("rolling-restart")
 @_drill_options
 def restart_all(cycles: int, seed: int | None, output: str) -> None:
-    """End every process in turn with SIGTERM under load and start it again, waiting for in sync in between.
+    """Restart each process in turn with SIGTERM under load, waiting for the cluster to be in sync in between.
 
-    Shows the longest pause of each kind of process at its clients. The primary hands the lead over before it ends. A
-    faculty tells its programs to ask again.
+    Shows the longest pause that clients saw for each kind of process. The primary hands over before it exits,
+    and a faculty asks its programs to retry.
 
     \b
     Examples:
       aulario drill rolling-restart
       aulario drill rolling-restart --cycles 10 -o json
     """
-    seed = _announced(seed)
+    seed = _start_drill(seed)
     summary, kept = rolling_restart(cycles, seed)
-    outcome, exit_code = "every promise was kept", OK
+    outcome, exit_code = "all guarantees held", OK
     if kept is not None:
         outcome, exit_code = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept}", INTEGRITY
     with telling(outcome, exit_code):
         if output == JSON:
             print_json(summary)
         else:
-            pauses = [{"process": role, **figures} for role, figures in summary["pauses"].items()]
+            pauses = [{"process": role, **values} for role, values in summary["pauses"].items()]
             print_table(pauses, ("process", "restarts", "median_ms", "max_ms"), title=PAUSES_TITLE)
             print_table([summary], RESTART_COLUMNS, title=f"rolling-restart x {cycles}")
     if exit_code != OK:
         raise Stopped(outcome, exit_code)
 
 
-def _announced(seed: int | None) -> int:
-    """The seed, said; from here on signals end the drill."""
+def _start_drill(seed: int | None) -> int:
+    """Choose and print the seed, and make termination signals interrupt the drill from now on."""
     seed = secrets.randbits(32) if seed is None else seed
     click.echo(f"seed {seed}", err=True)
     interrupt_on_signals()
     return seed
 
 
-class _Part(NamedTuple):
-    """What happened on one cluster, and a sentence for each promise it broke."""
+class _DrillRun(NamedTuple):
+    """The result of the cycles run on one cluster. `broken` has a message for each violated guarantee."""
 
     courses: list[Course]
     verdict: Verdict
@@ -198,21 +198,22 @@ class _Part(NamedTuple):
 def _run(
     topology: Topology, open_lab: OpenLab, *, hold_ms: int, cycles: int, seed: int | None, output: str
 ) -> None:
-    seed = _announced(seed)
+    seed = _start_drill(seed)
     began_s = time.monotonic()
-    parts: list[_Part] = []
+    runs: list[_DrillRun] = []
     for first in range(0, cycles, CYCLES_A_CLUSTER):
         with scratch_directory("drill") as scratch, open_lab(scratch.path, "default", FACULTIES) as lab:
-            part = _drilled(lab, scratch.path, topology, hold_ms, min(CYCLES_A_CLUSTER, cycles - first), seed + first)
-            scratch.is_kept = bool(part.broken)
-        parts.append(part)
-        if part.broken:
+            count = min(CYCLES_A_CLUSTER, cycles - first)
+            run = _run_cycles(lab, scratch.path, topology, hold_ms, count, seed + first)
+            scratch.is_kept = bool(run.broken)
+        runs.append(run)
+        if run.broken:
             break
-    summary = {"drill": topology.name, "cycles": sum(len(part.courses) for part in parts), **_figures(parts),
+    summary = {"drill": topology.name, "cycles": sum(len(run.courses) for run in runs), **_summarize(runs),
                "seconds": round(time.monotonic() - began_s, 1), "seed": seed}  # fmt: skip
-    outcome, exit_code = "every promise was kept", OK
-    if part.broken:
-        outcome, exit_code = f"{'; '.join(part.broken)}; the cluster is kept in {scratch.path}", INTEGRITY
+    outcome, exit_code = "all guarantees held", OK
+    if run.broken:
+        outcome, exit_code = f"{'; '.join(run.broken)}; the cluster is kept in {scratch.path}", INTEGRITY
     with telling(outcome, exit_code):
         if output == JSON:
             print_json(summary)
@@ -222,22 +223,22 @@ def _run(
         raise Stopped(outcome, exit_code)
 
 
-def _drilled(lab: Lab, directory: Path, topology: Topology, hold_ms: int, cycles: int, seed: int) -> _Part:
-    beside_servers = int(topology.minority is not None)
-    clients = Clients(PROGRAMS, CLIENTS, beside_servers, WINDOW, REST_MS)
-    drawn = random.Random(seed)
+def _run_cycles(lab: Lab, directory: Path, topology: Topology, hold_ms: int, cycles: int, seed: int) -> _DrillRun:
+    server_clients = int(topology.minority is not None)
+    clients = Clients(PROGRAMS, CLIENTS, server_clients, WINDOW, REST_MS)
+    rng = random.Random(seed)
     courses: list[Course] = []
     minority = 0
     with running_cluster(directory, lab.config, lab.surroundings) as cluster:
         began_seq = head_seq(lab.config)
         with under_load(lab, clients, seed) as loads:
             for _ in range(cycles):
-                scene = set_scene(lab, cluster, drawn)
+                scene = set_scene(lab, cluster, rng)
                 rush(loads, FULL_LOAD)
-                time.sleep(drawn.uniform(*STRIKE_AFTER_S))
+                time.sleep(rng.uniform(*STRIKE_AFTER_S))
                 course = strike(scene, topology, loads, hold_ms)
                 if not course.was_seen or course.first_reply_ms is None:
-                    raise Stopped(f"nobody took over from {scene.primary}; see {directory}", UNREACHABLE)
+                    raise Stopped(f"no server took over from server {scene.primary}; see {directory}", UNREACHABLE)
                 courses.append(course)
                 minority += minority_results(scene, topology, course, loads)
                 for load in loads:
@@ -246,16 +247,16 @@ def _drilled(lab: Lab, directory: Path, topology: Topology, hold_ms: int, cycles
                 await_ready(cluster)
             drain(lab.config, loads)
         verdict = judge(lab.config, loads, began_seq)
-    broken = verdict.broken() + ([f"{minority} results beside a primary that was cut off"] if minority else [])
-    return _Part(courses, verdict, broken)
+    broken = verdict.broken() + ([f"{minority} results came from an isolated primary"] if minority else [])
+    return _DrillRun(courses, verdict, broken)
 
 
-def _figures(parts: Sequence[_Part]) -> dict[str, Any]:
-    """Times are medians; those of detecting and promoting come from the log (R5)."""
-    verdicts = [part.verdict for part in parts]
+def _summarize(runs: Sequence[_DrillRun]) -> dict[str, Any]:
+    """Aggregate the statistics of all runs. Times are medians; detection and promotion times come from the log (R5)."""
+    verdicts = [run.verdict for run in runs]
     takeovers = [epoch for verdict in verdicts for epoch in verdict.epochs if epoch.cause == "failover"]
-    every = [course.first_reply_ms for part in parts for course in part.courses]
-    replies = sorted(ms for ms in every if ms is not None)
+    reply_times = [course.first_reply_ms for run in runs for course in run.courses]
+    replies = sorted(ms for ms in reply_times if ms is not None)
     return {
         "requests": sum(verdict.requests for verdict in verdicts),
         "results": sum(verdict.results for verdict in verdicts),
@@ -272,9 +273,9 @@ def _figures(parts: Sequence[_Part]) -> dict[str, Any]:
         "violations": sum(len(verdict.violations) for verdict in verdicts),
         "logs_equal": all(verdict.logs_equal for verdict in verdicts),
         "events": sum(verdict.events for verdict in verdicts),
-        "failures": [sentence for part in parts for sentence in part.broken],
+        "failures": [message for run in runs for message in run.broken],
     }
 
 
-def _median(figures: Sequence[float]) -> int | None:
-    return round(median(figures)) if figures else None
+def _median(values: Sequence[float]) -> int | None:
+    return round(median(values)) if values else None

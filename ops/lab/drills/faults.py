@@ -1,4 +1,8 @@
-"""Faults of a cluster. A fault is a value; `applied` does it to the process that has the role now, and undoes it."""
+"""Faults that can be injected into a cluster.
+
+A fault is an immutable value that names its target by role. Its `applied` context manager injects it into the process
+that currently has that role, and reverts it on exit.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +22,15 @@ from ops.cluster.running import RunningCluster
 from ops.lab.drills.labs import POINTS, Lab, Link
 
 IsOver: TypeAlias = Callable[[], bool]
-"""Called again and again while a fault lasts; true once it has done what it was to do."""
+"""Polled while a fault is active. Returns True once the fault has run its course."""
 
 
 class Role(StrEnum):
-    """What a fault strikes. CLIENTS are on the witness's host, together with the faculties. FACULTY is the first
-    faculty, BROKER the first one of pattern lbb."""
+    """The target of a fault.
+
+    `CLIENTS` share a host with the witness and the faculties. `FACULTY` is the first faculty, and `BROKER` is the first
+    faculty that uses the lbb pattern.
+    """
 
     PRIMARY = "primary"
     BACKUP = "backup"
@@ -36,7 +43,7 @@ class Role(StrEnum):
 
 @dataclass(slots=True, frozen=True)
 class Scene:
-    """A cluster in its lab, its leading server and epoch, and the source of random choices."""
+    """The context of a fault: the cluster, its environment, its current primary and epoch, and a random generator."""
 
     lab: Lab
     cluster: RunningCluster
@@ -46,13 +53,13 @@ class Scene:
     drawn: random.Random
 
     def points(self, role: Role) -> tuple[str, ...]:
-        """The ends of links that a role stands for."""
+        """Return the network nodes (see `ops.lab.drills.labs`) that a role currently maps to."""
         if role is Role.EVERYONE:
             return POINTS
         return ({Role.PRIMARY: self.primary, Role.BACKUP: self.backup, Role.WITNESS: "w"}.get(role, "c"),)
 
     def process(self, role: Role) -> str:
-        """The name of the process that has the role."""
+        """Return the name of the process that currently has the role."""
         faculties = self.lab.config.faculties
         match role:
             case Role.PRIMARY | Role.BACKUP:
@@ -64,26 +71,25 @@ class Scene:
             case Role.WITNESS:
                 return "witness"
             case Role.CLIENTS | Role.EVERYONE:
-                raise ValueError(f"{role} is no process of the cluster's own")
+                raise ValueError(f"{role} does not map to a single cluster process")
 
 
 class Fault(Protocol):
-    """Something that can be done to a cluster."""
+    """A fault that can be injected into a cluster and reverted."""
 
     def applied(self, scene: Scene) -> AbstractContextManager[IsOver]:
-        """Do it; undo it on leaving. Raises NotPermitted if it cannot be done here."""
+        """Inject the fault and revert it on exit. Raise `NotPermitted` if this environment does not support it."""
         ...
 
 
 @dataclass(slots=True, frozen=True)
 class Cut:
-    """Links on which nothing passes, each (source, target)."""
+    """A network partition that blocks the given directed (source, target) links."""
 
     links: tuple[tuple[Role, Role], ...]
 
     @contextmanager
     def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
         scene.lab.cut(self.resolved(scene))
         try:
             yield lambda: True
@@ -91,24 +97,24 @@ class Cut:
             scene.lab.cut(())
 
     def resolved(self, scene: Scene) -> set[Link]:
-        """The links between the hosts that have these roles now."""
+        """Return the links between the network nodes that currently have these roles."""
         return {
             (source, target)
             for sources, targets in self.links
             for source in scene.points(sources)
             for target in scene.points(targets)
-            if source != target and {source, target} != {"w", "c"}  # one host
+            if source != target and {source, target} != {"w", "c"}  # both are on the same host
         }
 
 
 def both(one: Role, other: Role) -> tuple[tuple[Role, Role], ...]:
-    """The links between two, either way."""
+    """Return the links in both directions between two roles."""
     return (one, other), (other, one)
 
 
 @dataclass(slots=True, frozen=True)
 class Pause:
-    """Freezes a process and its children, for a time drawn so that short and long ones are equally likely."""
+    """Freeze a process and its children for a log-uniformly random time between `least_ms` and `most_ms`."""
 
     role: Role
     least_ms: int
@@ -116,33 +122,31 @@ class Pause:
 
     @contextmanager
     def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
         group = scene.cluster.supervisor.pids()[scene.process(self.role)]
-        lasts_s = math.exp(scene.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
+        duration_s = math.exp(scene.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
         os.killpg(group, signal.SIGSTOP)
-        until_s = time.monotonic() + lasts_s
+        deadline_s = time.monotonic() + duration_s
 
-        def turn() -> bool:
-            over = time.monotonic() >= until_s
+        def is_over() -> bool:
+            over = time.monotonic() >= deadline_s
             if over:
                 os.killpg(group, signal.SIGCONT)
             return over
 
         try:
-            yield turn
+            yield is_over
         finally:
             os.killpg(group, signal.SIGCONT)
 
 
 @dataclass(slots=True, frozen=True)
 class Kill:
-    """SIGKILL for a process, which is started again when the fault is undone."""
+    """Kill a process with SIGKILL, and restart it when the fault is reverted."""
 
     role: Role
 
     @contextmanager
     def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
         name = scene.process(self.role)
         pid = scene.cluster.supervisor.pids()[name]
         os.kill(pid, signal.SIGKILL)
@@ -153,7 +157,7 @@ class Kill:
 
 
 def runs(pid: int) -> bool:
-    """Whether a process runs: true unless it is gone, or dead and not yet waited for."""
+    """Return whether a process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()[0] != "Z"
     except (FileNotFoundError, ProcessLookupError):

@@ -1,9 +1,9 @@
-"""Where a cluster is put so that its links can be cut, and what is common to all such places.
+"""Test environments (labs) that host a cluster and may be able to block its network links.
 
     host a   server a          host b   server b          host c   witness, faculties, clients
 
-A point is an end of links: `a`, `b`, `c`, and `w`, the witness, which has an address of its own on host c.
-A link is directed: (source, target).
+Links connect four network nodes (points): the hosts `a`, `b` and `c`, and the witness `w`, which has its own address
+on host c. A link is a directed (source, target) pair.
 """
 
 from __future__ import annotations
@@ -25,66 +25,65 @@ Link: TypeAlias = tuple[str, str]
 
 POINTS: Final = ("a", "b", "w", "c")
 ENDPOINTS: Final = ("requests", "heartbeats", "batches", "beacons", "repair")
-"""A server's, as its configuration calls them."""
+"""The configuration keys of a server's endpoints."""
 
 
 class Lab(Protocol):
-    """A place for one cluster. `config` is how host c sees it; HTTP is reached whatever is cut."""
+    """A test environment for one cluster.
+
+    `config` is the configuration as seen from host c. HTTP endpoints stay reachable whichever links are blocked.
+    """
 
     config: ClusterConfig
 
     def surroundings(self, process: str) -> Surroundings:
-        """What to start a process in."""
+        """Return the launch options for the named process."""
         ...
 
     def on(self, host: str) -> AbstractContextManager[None]:
-        """The block's sockets and threads are that host's."""
+        """Return a context in which new sockets and threads belong to the given host."""
         ...
 
     def seen_from(self, host: str) -> ClusterConfig:
-        """The cluster's endpoints as that host reaches them."""
+        """Return the configuration with the endpoints through which the given host reaches the cluster."""
         ...
 
     def cut(self, links: Collection[Link]) -> None:
-        """From now on nothing passes on these links, and all on the others."""
+        """Block exactly these links and unblock all others."""
         ...
 
 
 OpenLab: TypeAlias = Callable[[Path, str, int], AbstractContextManager[Lab]]
-"""Given a directory, a profile of timings and how many faculties."""
+"""Opens a test environment, given a directory, a timing profile and the number of faculties."""
 
 
 def host_of(process: str) -> str:
-    """Where a process runs, by its name."""
+    """Return the host on which the named process runs."""
     return process.removeprefix("server-") if process.startswith("server-") else "c"
 
 
 class PlainLab:
-    """Processes of this host and nothing in between: no link can be cut."""
+    """A test environment whose processes connect directly on this host, so links cannot be blocked."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self.config = config
 
     def surroundings(self, process: str) -> Surroundings:
-        """See Lab."""
         return PLAIN
 
     def on(self, host: str) -> AbstractContextManager[None]:
-        """See Lab: there is one host."""
         return nullcontext()
 
     def seen_from(self, host: str) -> ClusterConfig:
-        """See Lab."""
         return self.config
 
     def cut(self, links: Collection[Link]) -> None:
-        """See Lab."""
-        raise NotPermitted("there is nothing in between that could be cut")
+        raise NotPermitted("cannot block links: the processes are connected directly, without relays")
 
 
 @contextmanager
 def plain_lab(directory: Path, profile: str, faculties: int, *, engine: bool = False) -> Iterator[Lab]:
-    """This host as it is."""
+    """Set up a cluster whose processes connect directly on this host."""
     with on_this_host(directory, profile, faculties, engine=engine) as config:
         yield PlainLab(config)
 
@@ -93,22 +92,24 @@ def plain_lab(directory: Path, profile: str, faculties: int, *, engine: bool = F
 def on_this_host(
     directory: Path, profile: str, faculties: int, *, engine: bool = False
 ) -> Iterator[ClusterConfig]:
-    """A new cluster on free ports of this host. Another process that calls this gets other ports."""
+    """Configure a new cluster on free ports of this host. Concurrent callers get different ports."""
     timing = {"timing.profile": profile}
-    with _own_base_port() as base_port:
+    with _reserve_base_port() as base_port:
         yield prepare(
             directory, base_port=base_port, faculties=faculties, pattern=BOTH, engine=engine, overrides=timing
         )
 
 
 @contextmanager
-def _own_base_port() -> Iterator[int]:
-    """A free base whose last port, which no cluster uses, is listened on: so it is taken at once, also where
-    several processes look for one."""
-    taken = None
-    while taken is None:
+def _reserve_base_port() -> Iterator[int]:
+    """Reserve a free port range by listening on its last port, which no cluster uses.
+
+    This makes the range appear taken immediately to other processes that are searching for one.
+    """
+    listener = None
+    while listener is None:
         base_port = free_base_port()
-        with contextlib.suppress(OSError):  # another was quicker
-            taken = socket.create_server((HOST, base_port + BASE_PORTS - 1))
-    with taken:
+        with contextlib.suppress(OSError):  # another process took the range first
+            listener = socket.create_server((HOST, base_port + BASE_PORTS - 1))
+    with listener:
         yield base_port

@@ -1,6 +1,4 @@
-"""Every process of a cluster ended (SIGTERM) and started again under load, one after the other, each once all are in
-sync again.
-"""
+"""The rolling-restart drill: restart each process with SIGTERM under load, waiting for sync in between."""
 
 from __future__ import annotations
 
@@ -27,24 +25,24 @@ from ops.lab.verdict import Verdict, drain, head_seq, judge, until
 from ops.terminal.exits import OK
 
 FACULTIES: Final = 2
-"""One speaks async, one lbb."""
+"""One faculty uses the async pattern and one uses lbb."""
 
 CLIENTS: Final = Clients(programs=4, clients=4, beside_servers=0, window=WINDOW, rest_ms=50)
 ORDER: Final = (Role.BACKUP, Role.WITNESS, Role.FACULTY, Role.BROKER, Role.PRIMARY)
 FULL_LOAD: Final = 1_000_000
-"""More transactions than clients begin before a process is back."""
+"""The number of transactions to send without pauses: more than clients can start before a restart completes."""
 
 RESTART_AFTER_S: Final = (0.1, 0.8)
-"""Between full load on a cluster in sync and the restart; drawn evenly."""
+"""The range of the uniformly random delay between reaching full load and restarting a process."""
 
 SERVED_WITHIN_S: Final = 30.0
-"""After the return of a process, clients get a result again within so long."""
+"""Clients must get a result within this time after a restarted process is ready."""
 
 
 class Restart(NamedTuple):
-    """A process that was restarted, the longest time without a result after that, and what was wrong, if anything.
+    """One restart: the process's role, the longest gap between results, and an error message (`wrong`), if any.
 
-    The pause of a faculty is that of its own programs, of any other process that of all clients.
+    For a faculty, the gap is measured on its own programs. For any other process, it is measured on all clients.
     """
 
     role: Role
@@ -53,11 +51,14 @@ class Restart(NamedTuple):
 
 
 def rolling_restart(cycles: int, seed: int) -> tuple[dict[str, Any], Path | None]:
-    """So many times every process of one cluster. What came of it, as the drill prints it, and where the cluster is
-    kept if a promise was broken. Raises Stopped if it does not get ready again."""
+    """Restart a process of each role `cycles` times on a new cluster.
+
+    Return the drill's summary and, if a guarantee was violated, the directory in which the cluster is kept. Raise
+    `Stopped` if the cluster does not become ready again.
+    """
     began_s = time.monotonic()
     with scratch_directory("drill") as scratch, plain_lab(scratch.path, "default", FACULTIES) as lab:
-        restarts, verdict = _restarted(lab, scratch.path, cycles, seed)
+        restarts, verdict = _run_cycles(lab, scratch.path, cycles, seed)
         failures = [*verdict.broken(), *(restart.wrong for restart in restarts if restart.wrong)]
         scratch.is_kept = bool(failures)
     summary = {
@@ -71,15 +72,15 @@ def rolling_restart(cycles: int, seed: int) -> tuple[dict[str, Any], Path | None
     return summary, scratch.path if failures else None
 
 
-def _restarted(lab: Lab, directory: Path, cycles: int, seed: int) -> tuple[list[Restart], Verdict]:
-    drawn = random.Random(f"rolling restart {seed}")
+def _run_cycles(lab: Lab, directory: Path, cycles: int, seed: int) -> tuple[list[Restart], Verdict]:
+    rng = random.Random(f"rolling restart {seed}")
     restarts = []
     with running_cluster(directory, lab.config, lab.surroundings) as cluster:
         began_seq = head_seq(lab.config)
         with under_load(lab, CLIENTS, seed) as loads:
             for _ in range(cycles):
                 for role in ORDER:
-                    scene = set_scene(lab, cluster, drawn)  # who leads now
+                    scene = set_scene(lab, cluster, rng)  # the primary may have changed
                     restarts.append(_restart(scene, cluster, role, loads[0]))
                     click.echo(f"{role} restarted: {restarts[-1].pause_ms:.0f} ms", err=True)
             drain(lab.config, loads)
@@ -88,7 +89,7 @@ def _restarted(lab: Lab, directory: Path, cycles: int, seed: int) -> tuple[list[
 
 
 def _restart(scene: Scene, cluster: RunningCluster, role: Role, load: SustainedLoad) -> Restart:
-    """End it and start it again at full load; return when all are in sync and its clients are served."""
+    """Restart a process at full load, and wait until the cluster is in sync and its clients get results again."""
     rush([load], FULL_LOAD)
     time.sleep(scene.drawn.uniform(*RESTART_AFTER_S))
     began_us = read_clock().boot_us
@@ -98,20 +99,22 @@ def _restart(scene: Scene, cluster: RunningCluster, role: Role, load: SustainedL
     ready_us = read_clock().boot_us
     served = until(lambda: bool(spans_of(scene, role, load, ready_us)), SERVED_WITHIN_S, [load])
     pause_ms = longest_gap_us(spans_of(scene, role, load, began_us), began_us) / 1_000
-    wrong = [f"it ended with exit code {exit_code}"] * (exit_code != OK)
-    wrong += [f"no result within {SERVED_WITHIN_S:g} s of its return"] * (not served)
-    return Restart(role, pause_ms, f"{role}: {'; '.join(wrong)}" if wrong else None)
+    errors = [f"exited with status {exit_code}"] * (exit_code != OK)
+    errors += [f"no result within {SERVED_WITHIN_S:g} s of the restart"] * (not served)
+    return Restart(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
 
 
 def spans_of(scene: Scene, role: Role, load: SustainedLoad, from_us: int) -> list[Span]:
-    """What a load's clients were served from that moment on; of a faculty's own programs if that has the role, as far
-    as they were granted it."""
+    """Return the transactions completed after `from_us`.
+
+    For a faculty role, return only that faculty's accepted ones.
+    """
     spans = list(takewhile(lambda span: span.ended_us > from_us, reversed(load.journal.spans)))
     if role not in (Role.FACULTY, Role.BROKER):
         return spans
     faculty_id = int(scene.process(role).rpartition("-")[2])
-    own = {seen.seq for seen in islice(reversed(load.journal.accepted), len(spans)) if seen.faculty_id == faculty_id}
-    return [span for span in spans if span.seq in own]
+    seqs = {seen.seq for seen in islice(reversed(load.journal.accepted), len(spans)) if seen.faculty_id == faculty_id}
+    return [span for span in spans if span.seq in seqs]
 
 
 def _pauses(restarts: Sequence[Restart]) -> dict[str, dict[str, int]]:

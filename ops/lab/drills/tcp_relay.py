@@ -1,4 +1,4 @@
-"""A cable that can be cut: TCP connections through a port of this process, without the network's help."""
+"""A TCP proxy that simulates network failures in user space, without special privileges."""
 
 from __future__ import annotations
 
@@ -14,25 +14,27 @@ BACKLOG = 64
 
 
 class Way(Enum):
-    """The direction of bytes: UP from the side that connects, DOWN from the side that listens."""
+    """The direction of traffic: `UP` is from client to server, and `DOWN` is from server to client."""
 
     UP = "up"
     DOWN = "down"
 
 
 Tap: TypeAlias = Callable[[Way, bytes], bytes]
-"""Given what one end said, what the other one is told."""
+"""Given a direction and the bytes received, returns the bytes to forward."""
 
 
-def _as_it_is(_way: Way, said: bytes) -> bytes:
-    return said
+def _pass_through(_way: Way, data: bytes) -> bytes:
+    return data
 
 
 class Relay:
-    """Passes connections on to a port of this host, until it is cut. Close it after use. `tap` may change what
-    passes; a thread for each direction of each connection calls it."""
+    """Forward TCP connections from `port` to `target_port` on this host. Call `close` after use.
 
-    def __init__(self, target_port: int, tap: Tap = _as_it_is) -> None:
+    `tap` may modify the forwarded bytes. It is called from one thread per connection and direction.
+    """
+
+    def __init__(self, target_port: int, tap: Tap = _pass_through) -> None:
         self._tap = tap
         self._target = ("127.0.0.1", target_port)
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=BACKLOG)
@@ -49,12 +51,14 @@ class Relay:
         self._threads[0].start()
 
     def mute_after(self, mark: bytes) -> None:
-        """Once a client has said `mark`, and that is passed on, nothing comes back to any client."""
+        """Drop all replies to all clients once a client has sent `mark`. The mark itself is still forwarded."""
         self._mute_after = mark
 
     def hold(self, *ways: Way) -> None:
-        """From now on nothing gets through in these directions and all in the others. As on a network whose
-        packets vanish no connection breaks, and what was held arrives when its direction is no longer."""
+        """Stall traffic in the given directions and let it flow in the others.
+
+        As with packet loss, connections stay open, and the stalled data is delivered once its direction is released.
+        """
         for way, passing in self._passing.items():
             if way in ways:
                 passing.clear()
@@ -62,19 +66,19 @@ class Relay:
                 passing.set()
 
     def cut(self) -> None:
-        """Break every connection; new ones are broken at once."""
+        """Close all connections and refuse new ones."""
         self._is_cut = True
-        self._break_all()
+        self._disconnect_all()
 
     def restore(self) -> None:
-        """From now on connections are passed on again, both ways; those that had lost something are broken."""
+        """Undo `cut` and `mute_after`. Existing connections are closed, because they may have lost data."""
         self._mute_after = None
         self.muted.clear()
-        self._break_all()
+        self._disconnect_all()
         self._is_cut = False
 
     def close(self) -> None:
-        """Break everything and end every thread; idempotent."""
+        """Close all connections and join all threads. This method is idempotent."""
         if self._listener.fileno() < 0:
             return
         self.cut()
@@ -84,7 +88,7 @@ class Relay:
         for thread in self._threads:
             thread.join()
 
-    def _break_all(self) -> None:
+    def _disconnect_all(self) -> None:
         with self._lock:
             for connection in self._connections:
                 with contextlib.suppress(OSError):
@@ -105,14 +109,14 @@ class Relay:
                 client.close()
                 server.close()
                 continue
-            link = _Link(client, server)
+            link = _RelayedConnection(client, server)
             self._threads = [thread for thread in self._threads if thread.is_alive()]
             for way in Way:
                 thread = threading.Thread(target=self._run, args=(way, link), daemon=True)
                 self._threads.append(thread)
                 thread.start()
 
-    def _run(self, way: Way, link: _Link) -> None:
+    def _run(self, way: Way, link: _RelayedConnection) -> None:
         with contextlib.suppress(OSError):
             self._pump(way, link)
         for end in (link.client, link.server):
@@ -124,7 +128,7 @@ class Relay:
                 link.client.close()
                 link.server.close()
 
-    def _pump(self, way: Way, link: _Link) -> None:
+    def _pump(self, way: Way, link: _RelayedConnection) -> None:
         source, target = (link.client, link.server) if way is Way.UP else (link.server, link.client)
         while chunk := source.recv(CHUNK_BYTES):
             if way is Way.UP and self._mute_after is not None and self._mute_after in chunk:
@@ -134,8 +138,8 @@ class Relay:
                 target.sendall(self._tap(way, chunk))
 
 
-class _Link:
-    """Both ends of one connection, and how many of its two directions are over."""
+class _RelayedConnection:
+    """The two sockets of a relayed connection, and the number of its directions that have finished."""
 
     def __init__(self, client: socket.socket, server: socket.socket) -> None:
         self.client = client
@@ -144,7 +148,7 @@ class _Link:
         self._ended = 0
 
     def has_both_ended(self) -> bool:
-        """Call once per direction: true for the second."""
+        """Record that one direction has finished, and return True if it was the second."""
         with self._lock:
             self._ended += 1
             return self._ended == 2

@@ -1,4 +1,4 @@
-"""A fault done to a cluster under load, and what its clients see meanwhile."""
+"""Inject faults into a cluster under load and record what its clients observe."""
 
 from __future__ import annotations
 
@@ -21,21 +21,27 @@ from ops.lab.verdict import epoch_of, until
 
 FIRST_RESULTS_WITHIN_S: Final = 20.0
 SEEN_WITHIN_S: Final = 45.0
-"""The longest fault lasts 40 s."""
+"""The timeout for observing the expected behavior. It must exceed the longest fault, which lasts 40 s."""
 
 HEALED_WITHIN_S: Final = 60.0
 RUSH: Final = 300
-"""Transactions that follow each other without rest around the moment a fault strikes, and again when it goes."""
+"""The number of transactions sent without pauses when a fault is injected, and again when it is reverted."""
 
 RUSHED_RESULTS: Final = 50
 RUSHED_WITHIN_S: Final = 10.0
-"""A fault strikes once so many of these have ended."""
+"""The timeout for the `RUSHED_RESULTS` results that must arrive before a fault is injected."""
 
 
 @dataclass(slots=True, frozen=True)
 class Clients:
-    """Programs at each faculty, clients on host c and on each server's host, what each of those keeps under way,
-    and how long each rests between two requests. Without rests a cluster has no time to heal."""
+    """The parameters of the client load.
+
+    programs: Programs per faculty.
+    clients: Direct clients on host c.
+    beside_servers: Direct clients on each server's host.
+    window: Transactions that each direct client keeps in flight.
+    rest_ms: The pause between requests. Without pauses, a cluster has no time to recover.
+    """
 
     programs: int
     clients: int
@@ -45,7 +51,7 @@ class Clients:
 
 
 class Expected(Enum):
-    """What must be seen while a fault lasts, beside that nothing is lost, double or stale."""
+    """The behavior expected during a fault, in addition to having no lost, duplicate or stale results."""
 
     UNDISTURBED = "service goes on, no epoch begins"
     ALONE = "the primary shrinks and goes on alone"
@@ -56,13 +62,16 @@ class Expected(Enum):
 
     @property
     def serves(self) -> bool:
-        """Whether clients must get results of what they ask for while the fault lasts."""
+        """Whether requests sent during the fault must get results."""
         return self not in (Expected.WAITS, Expected.SAFE)
 
 
 @dataclass(slots=True, frozen=True)
 class Topology:
-    """Clients beside the server `minority` must get no result. The faults last `hold_ms` at least."""
+    """A fault scenario: the faults to inject, their minimum duration (`hold_ms`) and the expected behavior.
+
+    Clients on the host of the `minority` server must get no results.
+    """
 
     name: str
     faults: tuple[Fault, ...]
@@ -73,8 +82,14 @@ class Topology:
 
 @dataclass(slots=True)
 class Course:
-    """How a fault went. Boot times in µs: it was there, and was about to be undone; `epoch` is the highest
-    that a server knew then; `was_seen` says whether what is expected was."""
+    """The record of one fault injection. Times are boot-clock microseconds.
+
+    began_us: When all faults were in place.
+    ended_us: Just before they were reverted.
+    epoch: The highest epoch that any server knew at `ended_us`.
+    was_seen: Whether the expected behavior was observed.
+    first_reply_ms: The time from the injection to the first result of a later epoch, if there was one.
+    """
 
     began_us: int
     ended_us: int
@@ -84,7 +99,7 @@ class Course:
 
 
 def set_scene(lab: Lab, cluster: RunningCluster, drawn: random.Random) -> Scene:
-    """The scene of a fault, once the cluster has nothing to wait for. Raises Stopped."""
+    """Wait until the cluster is ready and return the context for a fault. Raise `Stopped` on timeout."""
     servers = await_ready(cluster)["servers"]
     active = next(server for server in servers if server["active"])
     backup = next(server["name"] for server in servers if not server["active"])
@@ -92,7 +107,7 @@ def set_scene(lab: Lab, cluster: RunningCluster, drawn: random.Random) -> Scene:
 
 
 def await_ready(cluster: RunningCluster) -> dict[str, Any]:
-    """The cluster's own account of itself once it has nothing to wait for. Raises Stopped."""
+    """Wait until the cluster is ready and return its status. Raise `Stopped` on timeout or if a process exits."""
     ready: dict[str, Any] = {}
 
     def why_not() -> str | None:
@@ -105,7 +120,7 @@ def await_ready(cluster: RunningCluster) -> dict[str, Any]:
 
 @contextmanager
 def under_load(lab: Lab, clients: Clients, seed: int) -> Iterator[list[SustainedLoad]]:
-    """The load of host c first, then that of every server's host; all under way, closed in the end."""
+    """Start the client loads and close them on exit. Yield the load of host c first, then those of the server hosts."""
     loads: list[SustainedLoad] = []
     with ExitStack() as stack:
         hosts = ["c", *(server.name for server in lab.config.servers if clients.beside_servers)]
@@ -127,7 +142,7 @@ def under_load(lab: Lab, clients: Clients, seed: int) -> Iterator[list[Sustained
 
 
 def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
-    """No client rests for the next `count` transactions of each load; some have ended when this returns."""
+    """Send the next `count` transactions of each load without pauses, and wait until some have completed."""
     ended = loads[0].journal.statuses.total()
     for load in loads:
         load.rush(count)
@@ -135,28 +150,28 @@ def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
 
 
 def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hold_ms: float) -> Course:
-    """Do the faults, keep them up for `hold_ms` at least and until what is expected was seen, undo them."""
+    """Inject the faults, hold them for at least `hold_ms` and until the expected behavior is seen, then revert them."""
     journal, expected = loads[0].journal, topology.expected
     journal.await_epoch_after(scene.epoch)
     with ExitStack() as stack:
         began_us = read_clock().boot_us
-        turns = [stack.enter_context(fault.applied(scene)) for fault in topology.faults]
-        there_us = read_clock().boot_us
+        checks = [stack.enter_context(fault.applied(scene)) for fault in topology.faults]
+        injected_us = read_clock().boot_us
 
         def is_seen() -> bool:
-            over = [turn() for turn in turns]
+            over = [check() for check in checks]
             epoch = journal.new_result is not None or expected not in (Expected.ALONE, Expected.TAKEOVER)
-            served = not expected.serves or (bool(journal.spans) and journal.spans[-1].began_us > there_us)
-            return all(over) and epoch and served and read_clock().boot_us >= there_us + hold_ms * 1_000
+            served = not expected.serves or (bool(journal.spans) and journal.spans[-1].began_us > injected_us)
+            return all(over) and epoch and served and read_clock().boot_us >= injected_us + hold_ms * 1_000
 
         was_seen = until(is_seen, SEEN_WITHIN_S, loads)
         ended_us = read_clock().boot_us
         epoch = epoch_of(scene.lab.config)
         for load in loads:
-            load.rush(RUSH)  # the cluster heals in the midst of it
+            load.rush(RUSH)  # make the cluster recover under full load
     first = journal.new_result
     return Course(
-        began_us=there_us,
+        began_us=injected_us,
         ended_us=ended_us,
         epoch=epoch,
         was_seen=was_seen,
@@ -165,20 +180,20 @@ def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hol
 
 
 def longest_gap_us(spans: Sequence[Span], from_us: int) -> int:
-    """The longest time in which nothing ended, from that moment on."""
+    """Return the longest interval after `from_us` in which no transaction completed."""
     ends = [from_us, *sorted(span.ended_us for span in spans if span.ended_us > from_us)]
     return max((later - earlier for earlier, later in pairwise(ends)), default=0)
 
 
 def asked_and_answered(spans: Sequence[Span], course: Course) -> int:
-    """Results of what was first asked, and answered, while the fault was there."""
+    """Count the transactions that both started and completed during the fault."""
     return sum(course.began_us < span.began_us and span.ended_us < course.ended_us for span in spans)
 
 
 def minority_results(scene: Scene, topology: Topology, course: Course, loads: Sequence[SustainedLoad]) -> int:
-    """Results that clients beside the minority's server asked for and got while the fault was there."""
+    """Count the transactions that clients on the minority server's host started and completed during the fault."""
     if topology.minority is None or len(loads) == 1:
         return 0
     hosts = [server.name for server in scene.lab.config.servers]
-    beside = loads[1 + hosts.index(scene.points(topology.minority)[0])]
-    return asked_and_answered(beside.journal.spans, course)
+    minority_load = loads[1 + hosts.index(scene.points(topology.minority)[0])]
+    return asked_and_answered(minority_load.journal.spans, course)

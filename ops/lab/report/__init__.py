@@ -1,1 +1,1 @@
-"""The performance report (A19, CP7): a load that is run, the timings it left, and what they come to."""
+"""The performance report (A19, CP7): run a load, collect request timings, and summarize them."""

@@ -1,5 +1,7 @@
-"""Charts as inline SVG, each with its legend below: lines, dots, stacked bars. The colours are those of Okabe and Ito,
-which colour-blind readers can tell apart; lines differ in their dashes too."""
+"""Render line charts, scatter plots and stacked bar charts as inline SVG, each with a legend below.
+
+The colors are the Okabe-Ito palette, which color-blind readers can distinguish. Lines also differ in dash pattern.
+"""
 
 from __future__ import annotations
 
@@ -14,30 +16,30 @@ DASHES: Final = ("", "6 3", "2 2", "8 3 2 3")
 WIDTH, HEIGHT = 440, 270
 LEFT, RIGHT, TOP, BOTTOM = 64, 20, 12, 44
 MARK_WORDS: Final = 18
-"""Room for the words of marks, above the plot."""
+"""The height in pixels reserved above the plot for marker labels."""
 
 POINTS_SHOWN_MAX: Final = 12
-"""Each point of a line that has no more is marked: what lies between them was not measured."""
+"""Lines with at most this many points show each one, to make clear that the values in between were not measured."""
 BAR_WIDTH_MAX: Final = 70
 TICKS_ABOUT: Final = 5
 
 
 class Series(NamedTuple):
-    """Points (x, y) under one name. A y of None is a gap in a line."""
+    """A named series of (x, y) points. A y value of None leaves a gap in a line."""
 
     name: str
     points: Sequence[tuple[float, float | None]]
 
 
 class Mark(NamedTuple):
-    """A moment on the x axis, with a word. Of two the first has it to its left, the other to its right."""
+    """A labeled vertical marker. With two markers, the first is labeled on its left and the second on its right."""
 
     x: float
     name: str
 
 
 class Axis:
-    """From values to pixels, and where the ticks are. A logarithmic one takes positive values only."""
+    """Map values to pixel positions and choose the ticks. A logarithmic axis accepts only positive values."""
 
     def __init__(self, values: Sequence[float], low_px: float, high_px: float, *, log: bool, from_zero: bool) -> None:
         least, most = min(values), max(values)
@@ -51,7 +53,7 @@ class Axis:
             self._least, self._most = self.ticks[0], self.ticks[-1]
 
     def px(self, value: float) -> float:
-        """Where a value is."""
+        """Return the pixel position of a value."""
         place = math.log10(value) if self._log else value
         share = (place - self._least) / (self._most - self._least)
         return round(self._low_px + share * (self._high_px - self._low_px), 1)
@@ -66,7 +68,7 @@ def _round_steps(least: float, most: float) -> list[float]:
 
 
 def _decades(least: float, most: float) -> list[float]:
-    """1, 2 and 5 of every decade between; both ends included."""
+    """Return logarithmic ticks at 1, 2 and 5 times each power of ten, covering the range from `least` to `most`."""
     marks = [
         factor * 10.0**power
         for power in range(math.floor(math.log10(least)), math.ceil(math.log10(most)) + 1) for factor in (1, 2, 5)
@@ -79,12 +81,12 @@ def _decades(least: float, most: float) -> list[float]:
 def lines(
     series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False
 ) -> str:
-    """A line for each series; "" if there is nothing to show."""
+    """Render a line chart, or return an empty string if there is no data."""
     return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, marks=(), as_dots=False)
 
 
 def dots(series: Sequence[Series], x_label: str, y_label: str, marks: Sequence[Mark], *, log_y: bool = False) -> str:
-    """A dot for each point, and moments marked on the x axis."""
+    """Render a scatter plot with vertical markers, or return an empty string if there is no data."""
     return _plot(series, x_label, y_label, log_x=False, log_y=log_y, marks=marks, as_dots=True)
 
 
@@ -92,25 +94,25 @@ def _plot(
     series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, marks: Sequence[Mark],
     as_dots: bool,
 ) -> str:  # fmt: skip
-    series = [one for one in series if any(value is not None for _, value in one.points)]
+    series = [item for item in series if any(value is not None for _, value in item.points)]
     if not series:
         return ""
-    xs = [x for one in series for x, _ in one.points] + [mark.x for mark in marks]
-    values = [value for one in series for _, value in one.points if value is not None]
+    xs = [x for item in series for x, _ in item.points] + [mark.x for mark in marks]
+    values = [value for item in series for _, value in item.points if value is not None]
     x = Axis(xs, LEFT, WIDTH - RIGHT, log=log_x, from_zero=False)
     y = Axis(values, HEIGHT - BOTTOM, TOP, log=log_y, from_zero=True)
     parts = [_grid(x, y, x_label, y_label)]
-    for number, one in enumerate(series):
-        pieces = [[(x.px(a), y.px(b)) for a, b in piece] for piece in _unbroken(one.points)]
+    for number, item in enumerate(series):
+        pieces = [[(x.px(a), y.px(b)) for a, b in piece] for piece in _segments(item.points)]
         parts.append(_dots(number, pieces) if as_dots else _line(number, pieces))
     parts += [_mark(x, mark, to_the_left=number == 0 and len(marks) > 1) for number, mark in enumerate(marks)]
     swatch = _dot_swatch if as_dots else _line_swatch
     drawn = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if marks else 0)
-    return drawn + _legend([(swatch(i), one.name) for i, one in enumerate(series)])
+    return drawn + _legend([(swatch(i), item.name) for i, item in enumerate(series)])
 
 
-def _unbroken(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[float, float]]]:
-    """The points between the gaps."""
+def _segments(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[float, float]]]:
+    """Split a series into contiguous segments at its gaps."""
     pieces: list[list[tuple[float, float]]] = [[]]
     for x, y in points:
         if y is None:
@@ -145,33 +147,36 @@ def _stroke(number: int) -> str:
 
 
 def bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
-    """A bar for each name, stacked of the series' values: the y of its n-th point is its part of the n-th bar. At most
-    as many series as BAR_COLOURS."""
+    """Render one stacked bar per name.
+
+    The y value of a series' n-th point is its segment of the n-th bar. There can be at most one series per color in
+    `BAR_COLOURS`.
+    """
     if not names:
         return ""
-    totals = [sum(one.points[i][1] or 0.0 for one in parts_of) for i in range(len(names))]
+    totals = [sum(item.points[i][1] or 0.0 for item in parts_of) for i in range(len(names))]
     y = Axis([0.0, *totals], HEIGHT - BOTTOM, TOP, log=False, from_zero=True)
     slot = (WIDTH - LEFT - RIGHT) / len(names)
     width = min(slot * 0.7, BAR_WIDTH_MAX)
     drawn = [_y_grid(y, y_label)]
     for i, name in enumerate(names):
         left, base = LEFT + slot * (i + 0.5) - width / 2, 0.0
-        for number, one in enumerate(parts_of):
-            value = one.points[i][1] or 0.0
+        for number, item in enumerate(parts_of):
+            value = item.points[i][1] or 0.0
             top_px, base_px = y.px(base + value), y.px(base)
             drawn.append(
                 f'<rect x="{left:.1f}" y="{top_px}" width="{width:.1f}" height="{base_px - top_px:.1f}" '
-                f'fill="{BAR_COLOURS[number]}"><title>{escape(name)}: {escape(one.name)} {value:g}</title>'
+                f'fill="{BAR_COLOURS[number]}"><title>{escape(name)}: {escape(item.name)} {value:g}</title>'
                 "</rect>"
             )
             base += value
         drawn.append(_bar_name(LEFT + slot * (i + 0.5), name))
-    there = [i for i, one in enumerate(parts_of) if any(value for _, value in one.points)]
-    return _svg(drawn, y_label) + _legend([(_bar_swatch(i), parts_of[i].name) for i in there])
+    present = [i for i, item in enumerate(parts_of) if any(value for _, value in item.points)]
+    return _svg(drawn, y_label) + _legend([(_bar_swatch(i), parts_of[i].name) for i in present])
 
 
 def _bar_name(x: float, name: str) -> str:
-    """On as many lines as it has words."""
+    """Render a bar's label with one word per line."""
     words = [
         f'<tspan x="{x:.1f}" dy="{0 if i == 0 else 12}">{escape(word)}</tspan>' for i, word in enumerate(name.split())
     ]
@@ -182,9 +187,9 @@ def _grid(x: Axis, y: Axis, x_label: str, y_label: str) -> str:
     base = HEIGHT - BOTTOM
     parts = [_y_grid(y, y_label)]
     for tick in x.ticks:
-        at = x.px(tick)
-        parts.append(f'<line x1="{at}" y1="{base}" x2="{at}" y2="{base + 4}" class="axis"/>')
-        parts.append(f'<text x="{at}" y="{base + 16}" text-anchor="middle">{_number(tick)}</text>')
+        position = x.px(tick)
+        parts.append(f'<line x1="{position}" y1="{base}" x2="{position}" y2="{base + 4}" class="axis"/>')
+        parts.append(f'<text x="{position}" y="{base + 16}" text-anchor="middle">{_number(tick)}</text>')
     middle = (LEFT + WIDTH - RIGHT) / 2
     parts.append(f'<text x="{middle}" y="{HEIGHT - 8}" text-anchor="middle" class="label">{escape(x_label)}</text>')
     return "".join(parts)
@@ -193,9 +198,9 @@ def _grid(x: Axis, y: Axis, x_label: str, y_label: str) -> str:
 def _y_grid(y: Axis, y_label: str) -> str:
     parts = []
     for tick in y.ticks:
-        at = y.px(tick)
-        parts.append(f'<line x1="{LEFT}" y1="{at}" x2="{WIDTH - RIGHT}" y2="{at}" class="grid"/>')
-        parts.append(f'<text x="{LEFT - 6}" y="{at + 4}" text-anchor="end">{_number(tick)}</text>')
+        position = y.px(tick)
+        parts.append(f'<line x1="{LEFT}" y1="{position}" x2="{WIDTH - RIGHT}" y2="{position}" class="grid"/>')
+        parts.append(f'<text x="{LEFT - 6}" y="{position + 4}" text-anchor="end">{_number(tick)}</text>')
     middle = (TOP + HEIGHT - BOTTOM) / 2
     parts.append(
         f'<text x="12" y="{middle}" text-anchor="middle" class="label" transform="rotate(-90 12 {middle})">'
@@ -205,23 +210,23 @@ def _y_grid(y: Axis, y_label: str) -> str:
 
 
 def _mark(x: Axis, mark: Mark, *, to_the_left: bool) -> str:
-    """Its word stands above the plot, where no point is."""
-    at = x.px(mark.x)
+    """Render a vertical marker, with its label above the plot so that it covers no points."""
+    position = x.px(mark.x)
     anchor, offset = ("end", -4) if to_the_left else ("start", 4)
     return (
-        f'<line x1="{at}" y1="{TOP - MARK_WORDS}" x2="{at}" y2="{HEIGHT - BOTTOM}" class="mark"/>'
-        f'<text x="{at + offset}" y="{TOP - 6}" text-anchor="{anchor}" class="label">{escape(mark.name)}</text>'
+        f'<line x1="{position}" y1="{TOP - MARK_WORDS}" x2="{position}" y2="{HEIGHT - BOTTOM}" class="mark"/>'
+        f'<text x="{position + offset}" y="{TOP - 6}" text-anchor="{anchor}" class="label">{escape(mark.name)}</text>'
     )
 
 
 def _svg(parts: Sequence[str], title: str, above: int = 0) -> str:
-    """`above`: how much more room the plot needs there."""
+    """Wrap elements in an `<svg>` tag, with `above` extra pixels at the top."""
     box = f"0 {-above} {WIDTH} {HEIGHT + above}"
     return f'<svg viewBox="{box}" role="img" aria-label="{escape(title)}">{"".join(parts)}</svg>'
 
 
 def _legend(entries: Sequence[tuple[str, str]]) -> str:
-    """A swatch and a name for each; one alone needs none, its axis has its name."""
+    """Render a legend from (swatch, name) pairs. A single series needs none, because the axis label names it."""
     if len(entries) < 2:
         return ""
     items = "".join(

@@ -1,4 +1,4 @@
-"""CP11: a component without a known key is refused at every door, no message is exchanged, the attempt is counted."""
+"""Acceptance case CP11: listeners reject an unknown key, exchange no messages with it, and count the attempt."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Final
 
 from nodes.config.cluster import http_address
-from nodes.rooms.clients.stranger import Handshake, knock
+from nodes.rooms.clients.stranger import knock
 from nodes.transport.refusals import UNKNOWN_KEY
 from ops.lab.report.facts import Case
 from ops.lab.report.stage import Stage
@@ -19,33 +19,31 @@ COUNTER: Final = "rsm_auth_refused_total"
 
 
 def cp11(stage: Stage) -> Case:
-    """A stranger at every kind of door there is."""
+    """Check that every kind of listener rejects a client with an unknown key."""
     if stage.config.security == "none":
         return Case("CP11", None, "unencrypted")
     faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
     https = (faculty.http, server.http, stage.config.witness.http)
     before = {http: refusals(http) for http in https}
-    knocks = knock(stage.config, server, faculty, stage.sockets)
+    attempts = knock(stage.config, server, faculty, stage.sockets)
 
     def counted() -> list[int]:
         after = {http: refusals(http) for http in https}
-        return [after[one.http].get(one.door, 0) - before[one.http].get(one.door, 0) for one in knocks]
+        return [
+            after[attempt.http].get(attempt.door, 0) - before[attempt.http].get(attempt.door, 0) for attempt in attempts
+        ]
 
     deadline_s = time.monotonic() + COUNTED_WITHIN_S
-    while not all(found := counted()) and time.monotonic() < deadline_s:
+    while not all(counts := counted()) and time.monotonic() < deadline_s:
         time.sleep(POLL_S)
-    return _judged(knocks, found)
-
-
-def _judged(knocks: list[Handshake], counted: list[int]) -> Case:
-    answers = sum(one.is_answered for one in knocks)
-    refused = sum(count > 0 for count in counted)
-    return Case("CP11", refused == len(knocks) and not answers, "observed_CP11",
-                {"sockets": len(knocks), "refused": refused, "answers": answers, "counted": sum(counted)})  # fmt: skip
+    answers = sum(attempt.is_answered for attempt in attempts)
+    refused = sum(count > 0 for count in counts)
+    return Case("CP11", refused == len(attempts) and not answers, "observed_CP11",
+                {"sockets": len(attempts), "refused": refused, "answers": answers, "counted": sum(counts)})  # fmt: skip
 
 
 def refusals(http: str) -> dict[str, int]:
-    """By door, how many unknown keys a process says it has refused; empty if it does not answer."""
+    """Return a process's counts of rejected unknown keys by listener, or an empty dict if it does not respond."""
     connection = HTTPConnection(*http_address(http), timeout=METRICS_TIMEOUT_S)
     try:
         connection.request("GET", "/metrics")
@@ -54,9 +52,9 @@ def refusals(http: str) -> dict[str, int]:
         return {}
     finally:
         connection.close()
-    found = {}
+    counts = {}
     for line in text.splitlines():
         if line.startswith(COUNTER) and f'reason="{UNKNOWN_KEY}"' in line:
             labels, _, count = line.rpartition(" ")
-            found[labels.partition('socket="')[2].partition('"')[0]] = int(float(count))
-    return found
+            counts[labels.partition('socket="')[2].partition('"')[0]] = int(float(count))
+    return counts

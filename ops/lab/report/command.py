@@ -1,4 +1,4 @@
-"""`aulario report`: Table 3 and everything that was measured beside it."""
+"""`aulario report`: measure request latencies (Table 3), failover, resource usage and the acceptance cases."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from typing import Any
 
 import click
 
-from nodes.config.cluster import ClusterConfig
 from ops.cluster.directory import config_in_force, is_cluster
 from ops.cluster.running import interrupt_on_signals, undisturbed
 from ops.lab.report import tables
@@ -33,11 +32,11 @@ REPEAT_MAX = 1_000
 @click.command()
 @click.argument("directory", type=DIRECTORY, default=Path("report"), metavar="[DIR]")
 @click.option("--run", "runs", is_flag=True, help="Run the load first, on a new cluster in DIR.")
-@click.option("--table3", "only_table3", is_flag=True, help="Table 3 alone: no failover, no other tables.")
-@click.option("--all", "everything", is_flag=True, help="Every acceptance case too: CP1 to CP11, stress included.")
+@click.option("--table3", "only_table3", is_flag=True, help="Only Table 3: skip the failover and the other tables.")
+@click.option("--all", "everything", is_flag=True, help="Also run the acceptance cases CP1 to CP11, including stress.")
 @click.option("--repeat", type=click.IntRange(1, REPEAT_MAX), help=f"Rounds of each load (default: {REPEAT}).")
-@click.option("--mirrored", is_flag=True, help="Loads with classrooms and labs the other way round, too: 2+7, 4+10.")
-@click.option("--language", type=click.Choice(LANGUAGES), default="en", show_default=True, help="Of the report.")
+@click.option("--mirrored", is_flag=True, help="Also run loads with classroom and lab counts swapped: 2+7, 4+10.")
+@click.option("--language", type=click.Choice(LANGUAGES), default="en", show_default=True, help="Report language.")
 @output_option(TABLE, JSON, CSV)
 def report(
     directory: Path,
@@ -49,13 +48,14 @@ def report(
     language: str,
     output: str,
 ) -> None:
-    """Tell how long requests took, leg by leg, and write it all to DIR as HTML, CSV and JSON.
+    """Report request latencies for each leg of the protocol, and write them to DIR as HTML, CSV and JSON.
 
-    With --run a new cluster in DIR gets the load of Table 3 first: five faculties with five programs each, both
-    patterns, minimum (7+2) and maximum (10+4); then its primary is killed under load. Without it DIR is such a run,
-    or the directory of a cluster, running or stopped, whose processes kept the timings of their last requests.
+    With --run, first start a new cluster in DIR and run the load of Table 3: five faculties with five programs
+    each, both patterns, and the minimum (7+2) and maximum (10+4) classrooms and labs. The primary is then killed
+    under load. Without --run, DIR must hold an earlier run, or a running or stopped cluster whose processes
+    recorded the timings of their latest requests.
 
-    Exit code 1 if an acceptance case of --all is not met.
+    Exits with 1 if an acceptance case of --all fails.
 
     \b
     Examples:
@@ -70,25 +70,25 @@ def report(
     else:
         for option, given in (("--all", everything), ("--mirrored", mirrored), ("--repeat", repeat is not None)):
             if given:
-                raise click.UsageError(f"{option} says what --run does; a finished run is told as it was")
+                raise click.UsageError(f"{option} requires --run")
     try:
-        run, told = read_run(directory), read_told(directory)
+        run, results = read_run(directory), read_told(directory)
     except NotARun as error:
         raise click.UsageError(str(error)) from None
-    config = _config(directory, run)
-    keep_in = directory if run is not None else directory / "report"
-    keep_in.mkdir(exist_ok=True)
+    config = config_in_force(directory / CLUSTER if run is not None else directory)
+    output_dir = directory if run is not None else directory / "report"
+    output_dir.mkdir(exist_ok=True)
 
-    def written() -> dict[str, Any]:
-        model = read_requests(config, keep_in, told)
-        found = figures(config, model, run, rooms_by_state(longest_log(config), _terms_shown(run)))
-        write_files(keep_in, found, model, language)
-        return found
+    def generate() -> dict[str, Any]:
+        model = read_requests(config, output_dir, results)
+        data = figures(config, model, run, rooms_by_state(longest_log(config), _terms_shown(run)))
+        write_files(output_dir, data, model, language)
+        return data
 
-    found = written() if runs else from_child(directory, written)
-    _print(found, language, output, only_table3)
-    click.echo(f"written: {keep_in / PAGE} and the tables beside it", err=True)
-    unmet = [case["name"] for case in found["cases"] if case["is_met"] is False]
+    data = generate() if runs else from_child(directory, generate)
+    _print(data, language, output, only_table3)
+    click.echo(f"written: {output_dir / PAGE} and the CSV tables in the same directory", err=True)
+    unmet = [case["name"] for case in data["cases"] if case["is_met"] is False]
     raise click.exceptions.Exit(REFUSED if unmet else OK)
 
 
@@ -96,59 +96,55 @@ def _run(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, eve
     from ops.lab.report.runner import Plan, run
 
     if any((directory / name).exists() for name in (RUN_FILE, CLUSTER, PAGE)):
-        raise Stopped(f"{directory} holds a run already: name another directory", REFUSED)
+        raise Stopped(f"{directory} already contains a run: choose another directory", REFUSED)
     if is_cluster(directory):
-        raise Stopped(f"{directory} is a cluster's own directory: --run makes one in a directory of its own", REFUSED)
+        raise Stopped(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
     directory.mkdir(parents=True, exist_ok=True)
     interrupt_on_signals()
     plan = Plan(repeat=repeat, mirrored=mirrored, failover=not only_table3, cases=everything)
     try:
-        run(directory, plan, lambda sentence: click.echo(sentence, err=True))
+        run(directory, plan, lambda message: click.echo(message, err=True))
     except KeyboardInterrupt:
         with undisturbed():
-            shutil.rmtree(directory / CLUSTER, ignore_errors=True)  # a report needs a whole run
+            shutil.rmtree(directory / CLUSTER, ignore_errors=True)  # a partial run cannot be reported
         raise
 
 
-def _config(directory: Path, run: Run | None) -> ClusterConfig:
-    return config_in_force(directory / CLUSTER if run is not None else directory)
-
-
 def _terms_shown(run: Run | None) -> dict[str, str] | None:
-    """The last term of each load, by the load's name."""
+    """Return the last term of each load, mapped to the load's name."""
     if run is None:
         return None
-    last = {one.load: one.term for one in run.rounds}
+    last = {round_.load: round_.term for round_ in run.rounds}
     return {term: tables.load_name(asdict(load)) for load, term in last.items()}
 
 
-def _print(found: dict[str, Any], language: str, output: str, only_table3: bool) -> None:
+def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) -> None:
     words = words_of(language)
-    table3 = tables.table3(found, words)
+    table3 = tables.table3(data, words)
     if output == JSON:
-        print_json(json.loads(json.dumps(found)))
+        print_json(json.loads(json.dumps(data)))
         return
     if output == CSV:
         print_rows([dict(zip(table3.labels, row, strict=True)) for row in table3.rows], table3.labels, CSV)
         return
-    if found["loads"]:
+    if data["loads"]:
         _print_table3(table3, words["table3"])
     else:
         click.echo(words["no_timings"])
     if only_table3:
-        _print_table(tables.programs(found, words), words["by_program"])
+        _print_table(tables.programs(data, words), words["by_program"])
         return
-    _print_table(tables.legs(found, words), words["legs"])
-    _print_table(tables.recoveries(found, words), words["recovery"])
-    _print_table(tables.steps(found, words), words["stress"])
-    for name, _, observed, verdict in tables.cases(found, words).rows:
+    _print_table(tables.legs(data, words), words["legs"])
+    _print_table(tables.recoveries(data, words), words["recovery"])
+    _print_table(tables.steps(data, words), words["stress"])
+    for name, _, observed, verdict in tables.cases(data, words).rows:
         click.echo(f"{name:<5} {verdict}: {observed}")
-    for sentence in tables.conclusions(found, words):
-        click.echo(sentence)
+    for message in tables.conclusions(data, words):
+        click.echo(message)
 
 
 def _print_table3(table: tables.Table, title: str) -> None:
-    """Its measures are sentences: each stands on a line of its own above its figures."""
+    """Print Table 3 with each row's label on its own line, because the labels are too long for a column."""
     widths = [max(len(row[i]) for row in (table.labels, *table.rows)) + 2 for i in range(1, len(table.labels))]
 
     def line(cells: Sequence[str]) -> str:

@@ -1,5 +1,8 @@
-"""What only the run itself knows, kept in `run.json` beside its cluster: which term was which round of which load,
-when a server was killed, what the processes used, and what the cases showed. Boot times in µs."""
+"""Read and write `run.json`, the facts about a run that its cluster does not record.
+
+The file holds the term of each load round, the time at which a server was killed, the processes' resource usage and the
+acceptance results. Timestamps are boot-clock microseconds.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ FORMAT: Final = 1
 
 @dataclass(slots=True, frozen=True)
 class Load:
-    """A column of Table 3: a pattern, and what each program asks for."""
+    """One column of Table 3: a messaging pattern and the rooms that each program requests."""
 
     pattern: str
     classrooms: int
@@ -31,7 +34,7 @@ class Load:
 
 @dataclass(slots=True, frozen=True)
 class Round:
-    """One repetition of a load, in a term of its own."""
+    """One repetition of a load, in its own term."""
 
     load: Load
     term: str
@@ -41,7 +44,10 @@ class Round:
 
 @dataclass(slots=True, frozen=True)
 class Strike:
-    """The primary was killed with requests in flight. `first_reply_us`: the first result of a later epoch came."""
+    """A kill of the primary with requests in flight.
+
+    `first_reply_us` is when the first result of a later epoch came.
+    """
 
     server: str
     epoch: int
@@ -51,13 +57,16 @@ class Strike:
 
     @property
     def first_reply_ms(self) -> float | None:
-        """From the kill to that result, as the programs saw it."""
+        """The time from the kill until a program received the first result from the new primary."""
         return None if self.first_reply_us is None else (self.first_reply_us - self.killed_us) / 1_000
 
 
 @dataclass(slots=True, frozen=True)
 class Step:
-    """So many programs at once (CP9), each asking once: their durations are those of `term_prefix`'s requests."""
+    """One step of the stress test (CP9).
+
+    It sends `in_flight` concurrent requests, in terms that start with `term_prefix`.
+    """
 
     in_flight: int
     term_prefix: str
@@ -67,7 +76,11 @@ class Step:
 
 @dataclass(slots=True, frozen=True)
 class Case:
-    """What an acceptance case showed. `is_met` None: not measured in this run. `told` fills the case's sentence."""
+    """The result of an acceptance case.
+
+    `is_met` is None if the case was not measured. `sentence` is the key of a message template, and `told` holds the
+    values for its placeholders.
+    """
 
     name: str
     is_met: bool | None
@@ -77,7 +90,7 @@ class Case:
 
 @dataclass(slots=True, frozen=True)
 class Usage:
-    """A process over time: at boot times `at_us` the share of one core since the sample before, and resident memory."""
+    """Resource samples of one process: CPU use since the previous sample (100 is one core) and resident memory."""
 
     process: str
     at_us: Sequence[int]
@@ -87,7 +100,7 @@ class Usage:
 
 @dataclass(slots=True, frozen=True)
 class Run:
-    """A finished run. `began` is UTC, ISO; `host` says on what, `settings` how the cluster was configured."""
+    """A finished run. `began` is an ISO 8601 UTC time; `host` describes the machine and `settings` the cluster."""
 
     began: str
     seconds: float
@@ -102,11 +115,11 @@ class Run:
 
 
 class NotARun(ValueError):
-    """The file is not what `write_run` writes. One sentence."""
+    """A run's file is malformed or has an unsupported format."""
 
 
 def write_run(directory: Path, run: Run, told: Iterable[Told]) -> None:
-    """Keep a run and what every program of it was told. Raises OSError."""
+    """Save a run and the results that its programs received. Raise `OSError` on failure."""
     write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
     with naming(path), path.open("w", encoding="utf-8", newline="") as file:
@@ -116,41 +129,41 @@ def write_run(directory: Path, run: Run, told: Iterable[Told]) -> None:
 
 
 def read_run(directory: Path) -> Run | None:
-    """The run in a directory, None if there is none. Raises NotARun, OSError."""
+    """Load the run in a directory, or return None if there is none. May raise `NotARun` or `OSError`."""
     path = directory / RUN_FILE
     if not path.exists():
         return None
     try:
-        plain = json.loads(path.read_text(encoding="utf-8"))
-        if plain.pop("format") != FORMAT:
-            raise ValueError("its format is another")
-        strike = plain["strike"]
-        rounds = [Round(**{**one, "load": Load(**one["load"])}) for one in plain["rounds"]]
+        data = json.loads(path.read_text(encoding="utf-8"))
+        if data.pop("format") != FORMAT:
+            raise ValueError("unsupported format version")
+        strike = data["strike"]
+        rounds = [Round(**{**item, "load": Load(**item["load"])}) for item in data["rounds"]]
         return Run(**{
-            **plain,
+            **data,
             "rounds": rounds,
             "strike": None if strike is None else Strike(**strike),
-            "steps": [Step(**one) for one in plain["steps"]],
-            "cases": [Case(**one) for one in plain["cases"]],
-            "usage": [Usage(**one) for one in plain["usage"]],
+            "steps": [Step(**item) for item in data["steps"]],
+            "cases": [Case(**item) for item in data["cases"]],
+            "usage": [Usage(**item) for item in data["usage"]],
         })  # fmt: skip
     except (ValueError, KeyError, TypeError) as error:
-        raise NotARun(f"{path} is not a run's: {error}") from None
+        raise NotARun(f"{path} is not a valid run file: {error}") from None
 
 
 def read_told(directory: Path) -> list[Told]:
-    """What the programs of a run were told; empty if it was not kept. Raises NotARun, OSError."""
+    """Load the results that a run's programs received, if they were saved. May raise `NotARun` or `OSError`."""
     path = directory / PROGRAMS_FILE
     if not path.exists():
         return []
     try:
         with path.open(encoding="utf-8", newline="") as file:
-            return [_told(row) for row in csv.DictReader(file)]
+            return [_parse_result(row) for row in csv.DictReader(file)]
     except (ValueError, KeyError) as error:
-        raise NotARun(f"{path} is not a run's: {error}") from None
+        raise NotARun(f"{path} is not a valid run file: {error}") from None
 
 
-def _told(row: Mapping[str, str]) -> Told:
+def _parse_result(row: Mapping[str, str]) -> Told:
     return Told(
         int(row["faculty_id"]), row["program"], row["transaction_id"], row["term"] or None,
         int(row["classrooms"]), int(row["labs"]), row["pattern"], row["status"], row["code"] or None,

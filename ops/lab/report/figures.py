@@ -1,4 +1,4 @@
-"""The figures of a report, as JSON can carry them, from the timings of requests and what the run knows."""
+"""Compute the report's statistics as JSON-compatible data, from the request timings and the run's record."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ LEGS: Final[Mapping[str, tuple[str, str]]] = {
     "faculty_us": ("faculty", "program"),
     "program_us": ("program", "program"),
 }
-"""Column of a request -> the process that measured it, and the leg."""
+"""Maps each timing column of a request to the kind of process that measured it and the protocol leg it covers."""
 
 FORMAT: Final = 1
 
 
 class Cell(NamedTuple):
-    """Requests that belong together: a column of Table 3. `seconds` is how long they took, all rounds together."""
+    """The requests of one column of Table 3. `seconds` is the total duration of all its rounds."""
 
     load: Load | None
     pattern: str
@@ -42,7 +42,7 @@ class Cell(NamedTuple):
 
 
 def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms: Sequence[Plain]) -> Plain:
-    """Everything a report tells. Durations are in ms, moments of the timeline in ms after the kill."""
+    """Return all data of a report. Durations are in milliseconds, and timeline positions are relative to the kill."""
     requests = list(model.requests.values())
     cells = _cells_of_run(run, requests) if run is not None else _cells_by_pattern(requests)
     names = {faculty.id: faculty.name for faculty in config.faculties}
@@ -53,7 +53,7 @@ def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms
             "began": run.began, "seconds": run.seconds, "repeat": run.repeat,
             "host": dict(run.host), "settings": dict(run.settings),
         },
-        "loads": [_told_of(cell) for cell in cells],
+        "loads": [_load_statistics(cell) for cell in cells],
         "legs": [leg for cell in cells for leg in _legs(cell)],
         "programs": _programs(cells, names),
         "recoveries": [recovery._asdict() for recovery in model.recoveries],
@@ -61,7 +61,7 @@ def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms
         "steps": [] if run is None else list(_steps(run, requests)),
         "cases": [] if run is None else [asdict(case) for case in run.cases],
         "usage": [] if run is None else [
-            _usage(one.process, asdict(one)) for one in sorted(run.usage, key=lambda one: in_order(one.process))
+            _usage(item.process, asdict(item)) for item in sorted(run.usage, key=lambda item: in_order(item.process))
         ],
         "rooms": list(rooms),
         "requests": {"kept": len(requests), "forgotten": model.forgotten},
@@ -72,23 +72,23 @@ def _cells_of_run(run: Run, requests: Iterable[Request]) -> list[Cell]:
     by_term: dict[str, list[Request]] = {}
     for request in requests:
         by_term.setdefault(request.term or "", []).append(request)
-    loads = list(dict.fromkeys(one.load for one in run.rounds))
+    loads = list(dict.fromkeys(item.load for item in run.rounds))
     cells = []
     for load in loads:
-        own = [one for one in run.rounds if one.load == load]
-        seconds = sum(one.ended_us - one.began_us for one in own) / 1e6
-        asked = [request for one in own for request in by_term.get(one.term, ())]
-        cells.append(Cell(load, load.pattern, len(own), seconds, asked))
+        matching = [item for item in run.rounds if item.load == load]
+        seconds = sum(item.ended_us - item.began_us for item in matching) / 1e6
+        asked = [request for item in matching for request in by_term.get(item.term, ())]
+        cells.append(Cell(load, load.pattern, len(matching), seconds, asked))
     return cells
 
 
 def _cells_by_pattern(requests: Iterable[Request]) -> list[Cell]:
-    """Of a cluster that no load was run on by this program: whatever was asked, by pattern."""
+    """Group requests by pattern, for a cluster whose load did not come from `aulario report --run`."""
     by_pattern: dict[str, list[Request]] = {}
     for request in requests:
         if request.pattern is not None:
             by_pattern.setdefault(request.pattern, []).append(request)
-    return [Cell(None, pattern, 1, None, own) for pattern, own in sorted(by_pattern.items())]
+    return [Cell(None, pattern, 1, None, matching) for pattern, matching in sorted(by_pattern.items())]
 
 
 def _key(cell: Cell) -> Plain:
@@ -99,7 +99,7 @@ def _key(cell: Cell) -> Plain:
     }
 
 
-def _told_of(cell: Cell) -> Plain:
+def _load_statistics(cell: Cell) -> Plain:
     requests = cell.requests
     statuses = Counter(request.status for request in requests)
     satisfied = statuses[ACCEPTED]
@@ -133,7 +133,7 @@ def _summary(durations_us: Iterable[int | None]) -> Plain | None:
 
 
 def _distribution(durations_us: Iterable[int | None]) -> list[float]:
-    """The durations in ms that 1, 2 … 100 percent do not exceed."""
+    """Return the 1st to 100th percentiles of the durations, in milliseconds."""
     ordered = sorted(us for us in durations_us if us is not None)
     return [nearest_rank(ordered, percent) / 1_000 for percent in range(1, 101)] if ordered else []
 
@@ -146,19 +146,19 @@ def _legs(cell: Cell) -> Iterator[Plain]:
 
 
 def _programs(cells: Sequence[Cell], names: Mapping[int, str]) -> list[Plain]:
-    """Which requests of each program were satisfied, and which not, by load."""
+    """Count each program's satisfied and unsatisfied requests, by load."""
     programs: dict[tuple[int, str], list[Plain]] = {}
     for cell in cells:
         counts: dict[tuple[int, str], Counter[bool]] = {}
         for request in cell.requests:
             program = request.program or "?"
             counts.setdefault((request.faculty_id, program), Counter())[request.is_satisfied] += 1
-        for who, counted in counts.items():
-            told = {**_key(cell), "satisfied": counted[True], "unsatisfied": counted[False]}
-            programs.setdefault(who, []).append(told)
+        for key, counted in counts.items():
+            row = {**_key(cell), "satisfied": counted[True], "unsatisfied": counted[False]}
+            programs.setdefault(key, []).append(row)
     return [
-        {"faculty_id": faculty_id, "faculty": names.get(faculty_id, str(faculty_id)), "program": program, "loads": told}
-        for (faculty_id, program), told in sorted(programs.items())
+        {"faculty_id": faculty_id, "faculty": names.get(faculty_id, str(faculty_id)), "program": program, "loads": rows}
+        for (faculty_id, program), rows in sorted(programs.items())
     ]
 
 
@@ -167,33 +167,33 @@ def _strike(run: Run, requests: Iterable[Request]) -> Plain | None:
     if strike is None:
         return None
     terms = set(strike.terms)
-    struck = [request for request in requests if request.term in terms and request.began_us is not None]
+    affected = [request for request in requests if request.term in terms and request.began_us is not None]
     return {
         "server": strike.server,
         "first_reply_ms": strike.first_reply_ms,
-        "requests": len(struck),
-        "satisfied": sum(request.is_satisfied for request in struck),
+        "requests": len(affected),
+        "satisfied": sum(request.is_satisfied for request in affected),
         "timeline": sorted(
             (round((request.began_us - strike.killed_us) / 1_000, 2), round(request.program_us / 1_000, 2),
              request.pattern)
-            for request in struck if request.began_us is not None and request.program_us is not None
+            for request in affected if request.began_us is not None and request.program_us is not None
         ),
     }  # fmt: skip
 
 
 def _steps(run: Run, requests: Sequence[Request]) -> Iterator[Plain]:
     for step in run.steps:
-        own = [request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix]
-        statuses = Counter(request.status for request in own)
+        matching = [request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix]
+        statuses = Counter(request.status for request in matching)
         answered = statuses[ACCEPTED] + statuses[DENIED] + statuses[CANCELED]
         seconds = (step.ended_us - step.began_us) / 1e6
         yield {
             "in_flight": step.in_flight,
-            "requests": len(own),
+            "requests": len(matching),
             "answered": answered,
-            "refused": len(own) - answered,
-            "per_second": round(len(own) / seconds, 1),
-            "program": _summary(request.program_us for request in own),
+            "refused": len(matching) - answered,
+            "per_second": round(len(matching) / seconds, 1),
+            "program": _summary(request.program_us for request in matching),
         }
 
 
@@ -209,5 +209,5 @@ def _usage(process: str, samples: Mapping[str, Any]) -> Plain:
         "began_us": first_us,
         "at_ms": [round((at_us - first_us) / 1_000) for at_us in samples["at_us"]],
         "cpu_percent": list(cpu),
-        "resident_mb": [round(one / 1e6, 1) for one in resident],
+        "resident_mb": [round(item / 1e6, 1) for item in resident],
     }

@@ -1,4 +1,4 @@
-"""What a report leaves in its directory, beside what the run kept: the page, the figures and the tables as files."""
+"""Write a report's output files: the HTML page, the JSON data and the CSV tables."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ USAGE_COLUMNS: Final = ("process", "at_us", "cpu_percent", "resident_mb")
 
 
 def write_files(directory: Path, figures: Mapping[str, Any], model: RequestTimings, language: str) -> None:
-    """Write them all; what stood there before is replaced. Raises OSError."""
+    """Write all report files, replacing any existing ones. Raise `OSError` on failure."""
     words = words_of(language)
     directory.mkdir(parents=True, exist_ok=True)
     write_whole(directory / PAGE, page(figures, words, language))
@@ -41,9 +41,9 @@ def write_files(directory: Path, figures: Mapping[str, Any], model: RequestTimin
 
 
 def _usage_rows(usage: Iterable[Mapping[str, Any]]) -> Iterable[Sequence[Any]]:
-    for one in usage:
-        for at_ms, cpu, resident in zip(one["at_ms"], one["cpu_percent"], one["resident_mb"], strict=True):
-            yield one["process"], one["began_us"] + at_ms * 1_000, cpu, resident
+    for process in usage:
+        for at_ms, cpu, resident in zip(process["at_ms"], process["cpu_percent"], process["resident_mb"], strict=True):
+            yield process["process"], process["began_us"] + at_ms * 1_000, cpu, resident
 
 
 def _write_csv(path: Path, columns: Sequence[str], rows: Iterable[Sequence[Any]]) -> None:

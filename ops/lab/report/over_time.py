@@ -1,4 +1,4 @@
-"""What processes used, as few lines over time: each server with its workers, the witness, all faculties together."""
+"""Aggregate resource samples into time series: one per server with its workers, the witness, and all faculties."""
 
 from __future__ import annotations
 
@@ -8,28 +8,31 @@ from statistics import median
 from typing import Any, Final
 
 BINS: Final = 60
-"""At most so many values of a line."""
+"""The maximum number of points per series."""
 
 SAMPLES_A_BIN: Final = 2
-"""A bin lasts at least so many sampling intervals: one that holds no sample then shows that there was none."""
+"""The minimum bin width in sampling intervals, so that an empty bin means that the process was not running."""
 
 FACULTIES: Final = "faculties"
-"""The group of all faculties; the others have the names of their processes."""
+"""The name of the group of all faculties. Other groups are named after their process."""
 
 
 def over_time(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list[tuple[float, float | None]]]:
-    """Group of processes -> (seconds since the first sample, sum over the group of each one's mean in that bin; None
-    where none of it was sampled, for it did not run)."""
-    sampled = [one for one in usage if one["samples"]]
+    """Return a time series of the `values` samples for each process group.
+
+    Each point is the seconds since the first sample and the sum of the group's per-process means in that bin. The sum
+    is None if no process of the group was running.
+    """
+    sampled = [record for record in usage if record["samples"]]
     if not sampled:
         return {}
-    began_us = min(one["began_us"] for one in sampled)
-    bin_s = _bin_s([_at_s(one, began_us) for one in sampled])
+    began_us = min(record["began_us"] for record in sampled)
+    bin_s = _bin_s([_at_s(record, began_us) for record in sampled])
     bins: dict[str, dict[int, dict[str, list[float]]]] = {}
-    for one in sampled:
-        group = bins.setdefault(_group(one["process"]), {})
-        for at_s, value in zip(_at_s(one, began_us), one[values], strict=True):
-            group.setdefault(int(at_s / bin_s), {}).setdefault(one["process"], []).append(value)
+    for record in sampled:
+        group = bins.setdefault(_group(record["process"]), {})
+        for at_s, value in zip(_at_s(record, began_us), record[values], strict=True):
+            group.setdefault(int(at_s / bin_s), {}).setdefault(record["process"], []).append(value)
     return {
         name: [
             (round((number + 0.5) * bin_s, 2), _sum_of_means(group[number]) if number in group else None)
@@ -49,8 +52,8 @@ def _sum_of_means(parts: Mapping[str, Sequence[float]]) -> float:
     return round(sum(sum(part) / len(part) for part in parts.values()), 1)
 
 
-def _at_s(one: Mapping[str, Any], began_us: int) -> list[float]:
-    return [(one["began_us"] - began_us) / 1e6 + at_ms / 1_000 for at_ms in one["at_ms"]]
+def _at_s(record: Mapping[str, Any], began_us: int) -> list[float]:
+    return [(record["began_us"] - began_us) / 1e6 + at_ms / 1_000 for at_ms in record["at_ms"]]
 
 
 def _group(process: str) -> str:

@@ -1,4 +1,4 @@
-"""The report as one HTML file that needs nothing else: no network, no script, charts inline."""
+"""Render the report as one self-contained HTML file, with inline charts and no scripts or external resources."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ops.lab.report.tables import Table, Words, load_name
 Plain = Mapping[str, Any]
 
 STATES: Final = ("confirmed", "mobile", "held", "free")
-"""Parts of a bar of rooms, in the order of charts.BAR_COLOURS."""
+"""The segments of a room occupancy bar, in the order of `charts.BAR_COLOURS`."""
 
 _STYLE: Final = """
 :root{--ink:#1b2733;--soft:#5b6b7a;--line:#dce3e9;--back:#fff;--head:#f3f6f8;--good:#00664a;--bad:#b03a00}
@@ -61,7 +61,7 @@ summary{cursor:pointer;font-weight:600;margin:.6em 0}
 
 
 def page(figures: Plain, words: Words, language: str) -> str:
-    """The whole file."""
+    """Render the complete HTML document."""
     parts = [
         _header(figures, words),
         _table3(figures, words),
@@ -111,7 +111,7 @@ def _table3(figures: Plain, words: Words) -> str:
         _section(words["table3"], " ".join(notes))
         + _table(tables.table3(figures, words), "figures table3")
         + _charts(charts)
-        + _folded(words["by_program"], _table(tables.programs(figures, words)))
+        + _collapsible(words["by_program"], _table(tables.programs(figures, words)))
     )
 
 
@@ -119,7 +119,7 @@ def _legs(figures: Plain, words: Words) -> str:
     if not figures["legs"]:
         return ""
     table = _table(tables.legs(figures, words), "dense")
-    return _section(words["legs"], words["legs_about"]) + _folded(words["every_leg"], table)
+    return _section(words["legs"], words["legs_about"]) + _collapsible(words["every_leg"], table)
 
 
 def _recovery(figures: Plain, words: Words) -> str:
@@ -135,7 +135,7 @@ def _recovery(figures: Plain, words: Words) -> str:
 
 
 def _timeline(strike: Plain, words: Words) -> str:
-    """A dot for each request where it began, as high as it took long."""
+    """Render a scatter plot of each request's duration against its start time relative to the kill."""
     patterns = sorted({pattern for _, _, pattern in strike["timeline"]})
     series = [
         Series(words[pattern], [(began, max(took, 0.1)) for began, took, own in strike["timeline"] if own == pattern])
@@ -150,13 +150,13 @@ def _timeline(strike: Plain, words: Words) -> str:
 
 
 def _steps(figures: Plain, words: Words) -> str:
-    told = [step for step in figures["steps"] if step["program"]]
-    if not told:
+    steps = [step for step in figures["steps"] if step["program"]]
+    if not steps:
         return ""
-    rate = lines([Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in told])],
+    rate = lines([Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
                  words["programs_at_once"], words["per_second"], log_x=True)  # fmt: skip
     times = lines(
-        [Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in told])
+        [Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
          for name in ("p50", "p95", "p99")],
         words["programs_at_once"], words["ms"], log_x=True, log_y=True,
     )  # fmt: skip
@@ -179,7 +179,7 @@ def _usage(figures: Plain, words: Words) -> str:
     return (
         _section(words["usage"], words["usage_about"])
         + _charts(charts)
-        + _folded(words["every_process"], _table(tables.usage(figures, words), "figures"))
+        + _collapsible(words["every_process"], _table(tables.usage(figures, words), "figures"))
     )
 
 
@@ -196,8 +196,11 @@ def _rooms(figures: Plain, words: Words) -> str:
 
 
 def _rooms_in(occupancy: Plain, state: str) -> float:
-    """Mobile labs are counted apart from the other confirmed classrooms; held ones first, of which there are none at
-    rest."""
+    """Return the number of rooms in one bar segment.
+
+    Mobile labs have their own segment, so they are subtracted from the held rooms first and then from the confirmed
+    ones. A quiescent cluster has no held rooms.
+    """
     if state == "confirmed":
         return float(occupancy["confirmed"] - max(occupancy["mobile"] - occupancy["held"], 0))
     if state == "held":
@@ -217,14 +220,15 @@ def _conclusion(figures: Plain, words: Words) -> str:
     sentences = tables.conclusions(figures, words)
     if not sentences:
         return ""
-    return _section(words["conclusion"], "") + f"<ul>{''.join(f'<li>{escape(one)}</li>' for one in sentences)}</ul>\n"
+    items = "".join(f"<li>{escape(sentence)}</li>" for sentence in sentences)
+    return _section(words["conclusion"], "") + f"<ul>{items}</ul>\n"
 
 
 def _section(title: str, about: str) -> str:
     return f"<h2>{escape(title)}</h2>\n" + (f"<p>{escape(about)}</p>\n" if about else "")
 
 
-def _folded(title: str, content: str) -> str:
+def _collapsible(title: str, content: str) -> str:
     return f"<details><summary>{escape(title)}</summary>{content}</details>\n"
 
 
@@ -237,7 +241,7 @@ def _charts(figures: Sequence[str]) -> str:
 
 
 def _table(table: Table, kind: str = "", last_cell_classes: Sequence[str] = ()) -> str:
-    """On a phone each row becomes a block whose cells say what they are."""
+    """Render a table. Cells carry a `data-label`, so that narrow screens can show each row as a labeled block."""
     head = "".join(f"<th>{escape(column)}</th>" for column in table.columns)
     body = []
     for number, row in enumerate(table.rows):

@@ -1,4 +1,4 @@
-"""The loads of the report: Table 3 (CP7), a primary killed with requests in flight (CP8), ever more at once (CP9)."""
+"""The report's loads: Table 3 (CP7), a failover with requests in flight (CP8), and a stress test (CP9)."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from ops.lab.report.stage import Stage
 from projections.rooms.timings import Told
 
 FACULTIES: Final = 5
-"""Of either pattern; each with its five programs."""
+"""The number of faculties per pattern, and of programs per faculty."""
 
 MINIMUM, MAXIMUM = (7, 2), (10, 4)
 MIRRORED: Final = ((2, 7), (4, 10))
-"""Table 3's "o cómo máximo": classrooms and labs the other way round."""
+"""The loads with classroom and lab counts swapped, the alternative ("o cómo máximo") in Table 3's specification."""
 
 STRUCK_REQUESTS: Final = 600
 STRUCK_IN_FLIGHT: Final = 20
@@ -27,57 +27,57 @@ STEP_REQUESTS_MIN: Final = 400
 
 
 def loads(*, mirrored: bool) -> list[Load]:
-    """The columns of Table 3, in their order: each pattern with the minimum, then the maximum."""
+    """Return the loads in the column order of Table 3: for each pattern, the minimum and then the maximum."""
     rooms = (MINIMUM, MAXIMUM, *(MIRRORED if mirrored else ()))
     return [Load(pattern, *asked) for pattern in PATTERNS for asked in rooms]
 
 
 def warm_up(stage: Stage) -> None:
-    """Every program asks once, so that whatever happens only once is not measured."""
+    """Send one request per program, so that one-time startup costs are not measured."""
     stage.ask(stage.many(len(stage.config.faculties) * 5, 1, 0, "warm-up"), STRUCK_IN_FLIGHT)
 
 
 def rounds(stage: Stage, columns: Iterable[Load], repeat: int) -> Iterator[Round]:
-    """Every load `repeat` times in turn, each in a fresh term: five faculties, five programs each, all at once."""
+    """Run each load `repeat` times, each time in a new term, with five faculties of five programs sending at once."""
     for number in range(1, repeat + 1):
         for load in columns:
             term = f"{load.pattern}-{load.classrooms}-{load.labs}-{number}"
-            wishes = [
+            requests = [
                 Wish(faculty, ProgramRequest(name, load.classrooms, load.labs, term))
                 for faculty in stage.faculties(load.pattern)[:FACULTIES]
                 for name in list(faculty.programs.values())[:FACULTIES]
             ]
             began_us = read_clock().boot_us
-            stage.ask(wishes, len(wishes))
+            stage.ask(requests, len(requests))
             yield Round(load, term, began_us, read_clock().boot_us)
 
 
 def strike(stage: Stage) -> Strike:
-    """Kill the primary after half of the results, let the rest come, and bring it back."""
-    wishes = stage.many(STRUCK_REQUESTS, *MINIMUM, "struck")
+    """Kill the primary after half of the results, wait for the remaining results, and restart it."""
+    requests = stage.many(STRUCK_REQUESTS, *MINIMUM, "struck")
     primary = stage.primary()
-    told_so_far = 0
+    completed = 0
     killed_us = 0
 
-    def on_told(_told: Told) -> None:
-        nonlocal told_so_far, killed_us
-        told_so_far += 1
-        if told_so_far == STRUCK_REQUESTS // 2:
+    def on_result(_result: Told) -> None:
+        nonlocal completed, killed_us
+        completed += 1
+        if completed == STRUCK_REQUESTS // 2:
             stage.kill(primary)
             killed_us = read_clock().boot_us
 
-    told = stage.ask(wishes, STRUCK_IN_FLIGHT, on_told)
+    results = stage.ask(requests, STRUCK_IN_FLIGHT, on_result)
     stage.heal(primary["name"])
-    later = [one.began_us + one.us for one in told if (one.epoch or 0) > primary["epoch"]]
-    terms = list(dict.fromkeys(wish.request.term or "" for wish in wishes))
+    later = [result.began_us + result.us for result in results if (result.epoch or 0) > primary["epoch"]]
+    terms = list(dict.fromkeys(pending.request.term or "" for pending in requests))
     return Strike(primary["name"], primary["epoch"], killed_us, min(later, default=None), terms)
 
 
 def stress(stage: Stage) -> Iterator[Step]:
-    """Ever more programs at once."""
+    """Run the load at each concurrency level in `STEPS`."""
     for in_flight in STEPS:
         prefix = f"stress-{in_flight}"
-        wishes = stage.many(max(STEP_REQUESTS_MIN, 2 * in_flight), *MINIMUM, prefix)
+        requests = stage.many(max(STEP_REQUESTS_MIN, 2 * in_flight), *MINIMUM, prefix)
         began_us = read_clock().boot_us
-        stage.ask(wishes, in_flight)
+        stage.ask(requests, in_flight)
         yield Step(in_flight, prefix, began_us, read_clock().boot_us)

@@ -1,5 +1,4 @@
-"""From the directory of a cluster that ran, or runs, to the timings of its requests; kept, so that the next reading
-goes on from there."""
+"""Collect request timings from a running or stopped cluster, and cache them so that later reads are incremental."""
 
 from __future__ import annotations
 
@@ -19,31 +18,35 @@ TIMINGS_FILE: Final = "timings.json"
 
 
 def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[Told]) -> RequestTimings:
-    """The read model of timings, brought up to the longest committed log and all timing files of this host, and kept
-    in `keep_in`. Raises LogError, OSError."""
+    """Return the timings read model, updated from the longest committed log and all timing files on this host.
+
+    The model is cached in `keep_in`. May raise `LogError` or `OSError`.
+    """
     path = keep_in / TIMINGS_FILE
     with opened(longest_log(config)) as log:
-        model = _kept(path, log)
+        model = _load_cached(path, log)
         for batch in committed(log, model.checkpoint.seq + 1):
             model.feed(batch)
     for server in config.servers:
-        _take(model, SERVER, server.name, server.data)
+        _add_timings(model, SERVER, server.name, server.data)
     for faculty in config.faculties:
-        _take(model, FACULTY, f"faculty-{faculty.id}", faculty.data)
-    for one in told:
-        model.tell(one)
+        _add_timings(model, FACULTY, f"faculty-{faculty.id}", faculty.data)
+    for result in told:
+        model.tell(result)
     write_whole(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
     return model
 
 
 def longest_log(config: ClusterConfig) -> Path:
-    """The data directory of the server that knows most of what is committed, of those that are on this machine. Raises
-    LogError, Stopped if none is."""
+    """Return the data directory of the local server with the longest committed log.
+
+    Raise `Stopped` if no server is on this machine, or `LogError` if a log cannot be read.
+    """
     return furthest(logs_here(config))
 
 
-def _kept(path: Path, log: LmdbLog) -> RequestTimings:
-    """What was kept, if it is of this log; a new model otherwise."""
+def _load_cached(path: Path, log: LmdbLog) -> RequestTimings:
+    """Load the cached model if it matches this log, and otherwise return an empty one."""
     try:
         model = RequestTimings.from_plain(json.loads(path.read_text(encoding="utf-8")))
     except (OSError, ValueError, KeyError, TypeError):
@@ -57,7 +60,7 @@ def _kept(path: Path, log: LmdbLog) -> RequestTimings:
     )  # fmt: skip
 
 
-def _take(model: RequestTimings, kind: str, name: str, data: Path) -> None:
+def _add_timings(model: RequestTimings, kind: str, name: str, data: Path) -> None:
     found = read_timings(data)
     if found is not None:
         source = Source(kind, name, found.since_us)

@@ -1,4 +1,4 @@
-"""How many rooms of some terms are in which state, by the committed log."""
+"""Count the rooms of each term by state, from the committed log."""
 
 from __future__ import annotations
 
@@ -15,8 +15,10 @@ TERMS_SHOWN: Final = 8
 
 
 def rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[dict[str, Any]]:
-    """The state of these terms, each with the name it is shown by, at the end of a server's log, or of the newest
-    ones. Raises LogError."""
+    """Return the room counts by state of some terms, at the end of a server's log. May raise `LogError`.
+
+    `names` maps the terms to their display names. If it is None, the newest `TERMS_SHOWN` terms are used.
+    """
     inventory = Inventory()
     with opened(data) as log:
         for batch in committed(log):

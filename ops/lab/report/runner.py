@@ -1,4 +1,4 @@
-"""The whole run behind a report: a cluster of its own, the loads, what is done to it, and what it leaves."""
+"""Execute a report run: start a new cluster, apply the loads and faults, and save the results."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -22,13 +23,13 @@ from ops.lab.report.stage import Stage, opened_stage
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.usage import UsageSampler
 from ops.lab.scratch import free_base_port
-from projections.rooms.timings import DEFINITE, Told
+from projections.rooms.timings import DEFINITE
 
 FACULTIES = 2 * performance.FACULTIES
 
 
 class Plan(NamedTuple):
-    """What a run does besides Table 3: the other loads of it, a failover, and every acceptance case."""
+    """The options of a run: rounds per load, and whether to add mirrored loads, a failover and the acceptance cases."""
 
     repeat: int = 1
     mirrored: bool = False
@@ -37,19 +38,22 @@ class Plan(NamedTuple):
 
 
 def run(directory: Path, plan: Plan, say: Callable[[str], None]) -> None:
-    """Carry a plan out on a new cluster below `directory`, and keep there what it left. Raises Stopped, OSError."""
+    """Execute `plan` on a new cluster under `directory` and save the results there.
+
+    May raise `Stopped` or `OSError`.
+    """
     began, began_s = datetime.now(UTC), time.monotonic()
     config = prepare(directory / CLUSTER, base_port=free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={})
     with running_cluster(directory / CLUSTER, config) as cluster, opened_stage(cluster) as stage:
         say(f"a cluster of {len(config.servers)} servers and {FACULTIES} faculties is ready")
         sampler = UsageSampler(cluster.supervisor.pids)
         try:
-            did = _course(stage, plan, directory, say)
+            measured = _measure(stage, plan, directory, say)
         finally:
             usage = sampler.stop()
     if plan.cases:
-        did.cases.append(cases.cp6([server.data for server in config.servers], stage.told))
-        did.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
+        measured.cases.append(cases.cp6([server.data for server in config.servers], stage.told))
+        measured.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
     write_run(
         directory,
         Run(
@@ -58,82 +62,76 @@ def run(directory: Path, plan: Plan, say: Callable[[str], None]) -> None:
             repeat=plan.repeat,
             host=_host(),
             settings=_settings(config),
-            rounds=did.rounds,
-            strike=did.strike,
-            steps=did.steps,
-            cases=did.cases,
+            rounds=measured.rounds,
+            strike=measured.strike,
+            steps=measured.steps,
+            cases=measured.cases,
             usage=usage,
         ),
         stage.told,
     )
 
 
-class _Course(NamedTuple):
+class _Measurements(NamedTuple):
     rounds: list[Round]
     strike: Strike | None
     steps: list[Step]
     cases: list[Case]
 
 
-def _course(stage: Stage, plan: Plan, directory: Path, say: Callable[[str], None]) -> _Course:
+def _measure(stage: Stage, plan: Plan, directory: Path, say: Callable[[str], None]) -> _Measurements:
     performance.warm_up(stage)
     columns = performance.loads(mirrored=plan.mirrored)
     rounds = []
-    for one in performance.rounds(stage, columns, plan.repeat):
-        rounds.append(one)
-        say(f"{one.term}: {(one.ended_us - one.began_us) / 1e6:.2f} s")
+    for item in performance.rounds(stage, columns, plan.repeat):
+        rounds.append(item)
+        say(f"{item.term}: {(item.ended_us - item.began_us) / 1e6:.2f} s")
     strike = performance.strike(stage) if plan.failover or plan.cases else None
     if strike is not None and strike.first_reply_ms is not None:
         say(f"server {strike.server} killed; next result after {strike.first_reply_ms:.0f} ms")
     if not plan.cases:
-        return _Course(rounds, strike, [], [])
+        return _Measurements(rounds, strike, [], [])
     steps = list(performance.stress(stage))
     met = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
-    for case in (cases.cp1, cases.cp2, cases.cp3, cases.cp4, cases.cp5, _cp10_in(directory), cp11):
+    cp10 = partial(cases.cp10, directory=directory / CLUSTER)
+    checks: list[Callable[[Stage], Case]] = [cases.cp1, cases.cp2, cases.cp3, cases.cp4, cases.cp5, cp10, cp11]
+    for case in checks:
         met.append(case(stage))
         say(f"{met[-1].name}: {met[-1].is_met}")
-    return _Course(rounds, strike, steps, met)
+    return _Measurements(rounds, strike, steps, met)
 
 
 def _cp7(stage: Stage, rounds: list[Round]) -> Case:
-    """Table 3 is filled: every load has the times of all its requests, for each had its result."""
-    answered = Counter(one.term for one in stage.told if one.status in DEFINITE)
-    requests = sum(answered[one.term] for one in rounds)
-    filled = len({one.load for one in rounds if answered[one.term]})
-    loads = len({one.load for one in rounds})
-    wanted = len(rounds) * performance.FACULTIES * performance.FACULTIES
-    return Case("CP7", filled == loads and requests == wanted, "observed_CP7",
+    """Check that Table 3 is complete: every request of every load got a final result."""
+    answered = Counter(item.term for item in stage.told if item.status in DEFINITE)
+    requests = sum(answered[item.term] for item in rounds)
+    filled = len({item.load for item in rounds if answered[item.term]})
+    loads = len({item.load for item in rounds})
+    expected = len(rounds) * performance.FACULTIES * performance.FACULTIES
+    return Case("CP7", filled == loads and requests == expected, "observed_CP7",
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 
 
 def _cp8(stage: Stage, strike: Strike | None) -> Case:
-    assert strike is not None, "every case includes the failover"
-    told = [one for one in stage.told if one.term in strike.terms]
-    satisfied = sum(one.status == "ACCEPTED" for one in told)
+    assert strike is not None, "a run with acceptance cases must include the failover"
+    results = [item for item in stage.told if item.term in strike.terms]
+    satisfied = sum(item.status == "ACCEPTED" for item in results)
     ms = strike.first_reply_ms
-    return Case("CP8", ms is not None and satisfied == len(told), "observed_CP8",
+    return Case("CP8", ms is not None and satisfied == len(results), "observed_CP8",
                 {"server": strike.server, "ms": None if ms is None else round(ms), "satisfied": satisfied,
-                 "requests": len(told)})  # fmt: skip
+                 "requests": len(results)})  # fmt: skip
 
 
 def _cp9(stage: Stage, steps: list[Step]) -> Case:
-    worst_ms, asked = 0.0, [one for one in stage.told if (one.term or "").startswith("stress-")]
+    worst_ms, asked = 0.0, [item for item in stage.told if (item.term or "").startswith("stress-")]
     for step in steps:
-        ordered = sorted(one.us for one in asked if _is_of(one, step))
+        ordered = sorted(item.us for item in asked if (item.term or "").rpartition("-")[0] == step.term_prefix)
         worst_ms = max(worst_ms, nearest_rank(ordered, 99) / 1_000)
-    answered = sum(one.status in DEFINITE for one in asked)
+    answered = sum(item.status in DEFINITE for item in asked)
     alive = not stage.cluster.supervisor.turn() and unreadiness(observe(stage.config)) is None
     return Case("CP9", alive and answered == len(asked), "observed_CP9",
                 {"in_flight": max(step.in_flight for step in steps), "answered": answered, "requests": len(asked),
                  "p99": round(worst_ms), "alive": alive})  # fmt: skip
-
-
-def _is_of(told: Told, step: Step) -> bool:
-    return (told.term or "").rpartition("-")[0] == step.term_prefix
-
-
-def _cp10_in(directory: Path) -> Callable[[Stage], Case]:
-    return lambda stage: cases.cp10(stage, directory / CLUSTER)
 
 
 def _host() -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""A running cluster, as its load sees it: programs that ask, and their answers."""
+"""Drive a running cluster for the demo and the report: send program requests, and kill and restart servers."""
 
 from __future__ import annotations
 
@@ -22,11 +22,15 @@ from projections.rooms.timings import Told
 
 HEALED_WITHIN_S: Final = 30.0
 TERM_REQUESTS: Final = 40
-"""Requests of 7 + 2 that surely fit one term of the default catalog."""
+"""The number of requests for 7 classrooms and 2 labs that are certain to fit in one term of the default catalog."""
 
 
 class Stage:
-    """`told` is everything that any program was told, in the order of their ends; `journal` has the results."""
+    """Send requests to a running cluster and record the results.
+
+    `told` lists every result that a program received, in order of completion. `journal` records the results for
+    checking against the logs.
+    """
 
     def __init__(self, cluster: RunningCluster, sockets: Context) -> None:
         self.cluster = cluster
@@ -39,24 +43,24 @@ class Stage:
     def ask(
         self, wishes: Iterable[Wish], in_flight_max: int, on_told: Callable[[Told], None] = lambda _: None
     ) -> list[Told]:
-        """Ask for everything, so many at once; what was told."""
-        told = run_crowd(self.config, wishes, in_flight_max, self.sockets, self._security_of, on_told, self.journal)
-        self.told += told
-        return told
+        """Send the requests, at most `in_flight_max` at a time, and return their results."""
+        results = run_crowd(self.config, wishes, in_flight_max, self.sockets, self._security_of, on_told, self.journal)
+        self.told += results
+        return results
 
     def _security_of(self, faculty_id: int) -> Security:
-        """The key of the faculty's coordinators, which may speak for all its programs."""
+        """Return the credentials of the faculty's coordinator key, which may act for all of its programs."""
         security = self._securities.get(faculty_id)
         if security is None:
             security = self._securities[faculty_id] = security_of(self.config, principals.program(faculty_id))
         return security
 
     def faculties(self, pattern: str) -> list[FacultyConfig]:
-        """The faculties that speak so."""
+        """Return the faculties that use the given messaging pattern."""
         return [faculty for faculty in self.config.faculties if faculty.pattern == pattern]
 
     def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[Wish]:
-        """So many requests, spread over all programs of all faculties, in as many terms as they need."""
+        """Build `count` requests, spread over all programs and over as many terms as are needed to fit them."""
         programs = [(faculty, name) for faculty in self.config.faculties for name in faculty.programs.values()]
         return [
             Wish(faculty, ProgramRequest(name, classrooms, labs, f"{term_prefix}-{number // TERM_REQUESTS}"))
@@ -65,24 +69,24 @@ class Stage:
         ]
 
     def primary(self) -> dict[str, Any]:
-        """The status of the active server. Raises Stopped if there is none."""
+        """Return the status of the primary, or raise `Stopped` if there is none."""
         active = [server for server in observe(self.config)["servers"] if server["active"]]
         if not active:
             raise Stopped("no server is active", UNREACHABLE)
         return dict(active[0])
 
     def kill(self, server: dict[str, Any], number: signal.Signals = signal.SIGKILL) -> None:
-        """A signal to a server's process."""
+        """Send a signal to a server's process."""
         os.kill(server["pid"], number)
 
     def heal(self, killed: str) -> None:
-        """Bring a killed server back and wait until all is in sync. Raises Stopped."""
+        """Restart a killed server and wait until the cluster is in sync. Raise `Stopped` on failure."""
         self.cluster.supervisor.revive(f"server-{killed}")
         self.cluster.supervisor.await_ready(lambda: unreadiness(observe(self.config)), HEALED_WITHIN_S)
 
 
 @contextmanager
 def opened_stage(cluster: RunningCluster) -> Iterator[Stage]:
-    """The stage before a cluster that is ready."""
+    """Create a `Stage` for a ready cluster, and close its sockets on exit."""
     with context() as sockets:
         yield Stage(cluster, sockets)

@@ -1,4 +1,4 @@
-"""What many durations come to. Percentiles are exact: the value at the nearest rank, taken from the raw timings."""
+"""Summary statistics of durations. Percentiles are computed from the raw timings by the nearest-rank method."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ PERCENTS: Final = (50, 95, 99)
 
 
 class Summary(NamedTuple):
-    """Durations in ms, to the µs; `measured` is how many there were."""
+    """Statistics of `measured` durations, in milliseconds with microsecond precision."""
 
     measured: int
     mean_ms: float
@@ -21,13 +21,13 @@ class Summary(NamedTuple):
 
 
 def nearest_rank(ordered: Sequence[int], percent: int) -> int:
-    """The smallest of the ordered values that at least `percent` of them do not exceed."""
-    assert ordered, "nothing has no percentile"
+    """Return the smallest value in the sorted list that at least `percent` percent of the values do not exceed."""
+    assert ordered, "cannot compute a percentile of an empty list"
     return ordered[-(-percent * len(ordered) // 100) - 1]
 
 
 def summarise(durations_us: Iterable[int | None]) -> Summary | None:
-    """Their summary; None if there are no measurements."""
+    """Summarize the durations, ignoring None values. Return None if there are no measurements."""
     ordered = sorted(us for us in durations_us if us is not None)
     if not ordered:
         return None

@@ -1,4 +1,4 @@
-"""The tables of a report in a reader's language, from its figures; the same for the terminal, CSV and HTML."""
+"""Build the report's localized tables, which are shared by the terminal, CSV and HTML output."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ Plain = Mapping[str, Any]
 NOTHING = "–"
 
 OUTCOMES: Final = ("satisfied", "denied", "canceled", "refused", "unanswered")
-"""How requests of a load ended, each in one of them: `refused` was told so (UNAVAILABLE, INVALID), `unanswered` was
-told UNKNOWN or nothing."""
+"""The mutually exclusive outcomes of a request.
+
+`refused` means an UNAVAILABLE or INVALID reply, and `unanswered` means UNKNOWN or no reply.
+"""
 
 
 class Table(NamedTuple):
-    """Rows as wide as `columns`; the first column says what a row is about. `labels` are the columns in fewer words,
-    where there is little room."""
+    """A table of text whose first column labels the rows. `labels` are shorter column titles for narrow layouts."""
 
     columns: Sequence[str]
     rows: Sequence[Sequence[str]]
@@ -24,19 +25,19 @@ class Table(NamedTuple):
 
 
 def load_name(load: Plain) -> str:
-    """A load in few words: pattern and rooms."""
+    """Return a load's short name, such as `async 7+2`."""
     rooms = f" {load['classrooms']}+{load['labs']}" if load["classrooms"] is not None else ""
     return f"{load['pattern']}{rooms}"
 
 
 def load_title(load: Plain, words: Words) -> str:
-    """A load as Table 3 heads its column."""
+    """Return a load's column title in Table 3."""
     asks = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
     return f"{words[load['pattern']]}: {asks}"
 
 
 def table3(figures: Plain, words: Words) -> Table:
-    """Table 3 (CP7), its own rows first, in their order."""
+    """Build Table 3 (CP7): the rows that the specification requires, in its order, followed by additional ones."""
     loads = figures["loads"]
     rows = [
         [words["server_mean"], *(_figure(load["server"], "mean_ms") for load in loads)],
@@ -53,18 +54,18 @@ def table3(figures: Plain, words: Words) -> Table:
 
 
 def programs(figures: Plain, words: Words) -> Table:
-    """Each program's requests: satisfied + not satisfied, by load."""
+    """Build the table of each program's satisfied and unsatisfied requests, by load."""
     loads = figures["loads"]
     rows = []
     for program in figures["programs"]:
-        told = {_key(load): f"{load['satisfied']} + {load['unsatisfied']}" for load in program["loads"]}
-        who = f"{program['faculty_id']} {program['faculty']}"
-        rows.append([program["program"], who, *(told.get(_key(load), NOTHING) for load in loads)])
+        counts = {_key(load): f"{load['satisfied']} + {load['unsatisfied']}" for load in program["loads"]}
+        faculty = f"{program['faculty_id']} {program['faculty']}"
+        rows.append([program["program"], faculty, *(counts.get(_key(load), NOTHING) for load in loads)])
     return _table([words["program"], words["faculty"], *map(load_name, loads)], rows)
 
 
 def legs(figures: Plain, words: Words) -> Table:
-    """Every leg of every load."""
+    """Build the table of latency statistics for each protocol leg of each load."""
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
     rows = [
         [
@@ -80,21 +81,21 @@ def legs(figures: Plain, words: Words) -> Table:
 
 
 def recoveries(figures: Plain, words: Words) -> Table:
-    """Every takeover in the log, by phase; the first one after the kill has the programs' view."""
+    """Build the table of failovers and their phase durations. The first row also has the delay that programs saw."""
     strike = figures["strike"]
     rows = []
     for number, recovery in enumerate(figures["recoveries"]):
         seen = strike["first_reply_ms"] if strike and number == 0 else None
         phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], seen)
         rows.append([str(recovery["epoch"]), recovery["primary"], *map(shown, phases)])
-    return _table([words[one] for one in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)
+    return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)
 
 
 def steps(figures: Plain, words: Words) -> Table:
-    """Ever more at once."""
+    """Build the table of stress test results by concurrency level."""
     rows = [
         [str(step[name]) for name in ("in_flight", "requests", "answered", "refused")]
-        + [tenths(step["per_second"]), *(_figure(step["program"], f"{one}_ms") for one in ("p50", "p95", "p99", "max"))]
+        + [tenths(step["per_second"]), *(_figure(step["program"], f"{key}_ms") for key in ("p50", "p95", "p99", "max"))]
         for step in figures["steps"]
     ]
     names = ("in_flight", "requests", "answered", "refused", "per_second", "p50", "p95", "p99", "max")
@@ -102,32 +103,32 @@ def steps(figures: Plain, words: Words) -> Table:
 
 
 def usage(figures: Plain, words: Words) -> Table:
-    """CPU and memory of each process."""
+    """Build the table of CPU and memory usage by process."""
     names = ("cpu_mean_percent", "cpu_max_percent", "resident_max_mb")
-    rows = [[one["process"], *(tenths(one[name]) for name in names)] for one in figures["usage"]]
-    return _table([words[one] for one in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
+    rows = [[key["process"], *(tenths(key[name]) for name in names)] for key in figures["usage"]]
+    return _table([words[key] for key in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
 
 
 def cases(figures: Plain, words: Words) -> Table:
-    """CP1 to CP11: what is expected beside what was observed."""
+    """Build the table of expected and observed results for the acceptance cases CP1 to CP11."""
     verdicts = {True: words["met"], False: words["not_met"], None: words["not_measured"]}
     rows = [
         [case["name"], words[f"expected_{case['name']}"], _observed(case, words),
          verdicts[case["is_met"]]]
         for case in figures["cases"]
     ]  # fmt: skip
-    return _table([words[one] for one in ("case", "expected", "observed", "verdict")], rows)
+    return _table([words[key] for key in ("case", "expected", "observed", "verdict")], rows)
 
 
 def _observed(case: Plain, words: Words) -> str:
     answers = {True: words["yes"], False: words["no"], None: NOTHING}
-    told = {name: answers[value] if value is None or value is True or value is False else value
+    values = {name: answers[value] if value is None or value is True or value is False else value
             for name, value in case["told"].items()}  # fmt: skip
-    return words[case["sentence"]].format(**told)
+    return words[case["sentence"]].format(**values)
 
 
 def conclusions(figures: Plain, words: Words) -> list[str]:
-    """What the figures come to, in sentences."""
+    """Return the sentences of the report's conclusion."""
     loads, found = figures["loads"], []
     if loads:
         requests = sum(load["requests"] for load in loads)
@@ -135,7 +136,7 @@ def conclusions(figures: Plain, words: Words) -> list[str]:
         found.append(words["conclude_satisfied"].format(satisfied=satisfied, requests=requests))
     timed = [load for load in loads if load["server"] and load["program"]]
     if timed:
-        servers, waited = ([load[who]["mean_ms"] for load in timed] for who in ("server", "program"))
+        servers, waited = ([load[faculty]["mean_ms"] for load in timed] for faculty in ("server", "program"))
         found.append(words["conclude_times"].format(
             least=shown(min(servers)), most=shown(max(servers)),
             program_least=shown(min(waited)), program_most=shown(max(waited)),
@@ -147,11 +148,11 @@ def conclusions(figures: Plain, words: Words) -> list[str]:
     return found + _case_conclusions(figures["cases"], words)
 
 
-def _case_conclusions(told: Sequence[Plain], words: Words) -> list[str]:
-    if not told:
+def _case_conclusions(results: Sequence[Plain], words: Words) -> list[str]:
+    if not results:
         return []
-    names = {verdict: [case["name"] for case in told if case["is_met"] is verdict] for verdict in (True, False, None)}
-    found = [words["conclude_cases"].format(met=len(names[True]), cases=len(told))]
+    names = {met: [case["name"] for case in results if case["is_met"] is met] for met in (True, False, None)}
+    found = [words["conclude_cases"].format(met=len(names[True]), cases=len(results))]
     if names[False]:
         found.append(words["conclude_not_met"].format(names=", ".join(names[False])))
     if names[None]:
@@ -160,7 +161,7 @@ def _case_conclusions(told: Sequence[Plain], words: Words) -> list[str]:
 
 
 def shown(figure: float | None) -> str:
-    """A figure with as many digits as mean something."""
+    """Format a number with up to two decimals, using fewer as it gets larger."""
     if figure is None:
         return NOTHING
     if isinstance(figure, int) or figure >= 1_000:
@@ -169,7 +170,7 @@ def shown(figure: float | None) -> str:
 
 
 def tenths(figure: float | None) -> str:
-    """A figure that is measured to the tenth."""
+    """Format a number with one decimal."""
     return NOTHING if figure is None else f"{figure:.1f}"
 
 
@@ -190,8 +191,8 @@ def _range(summary: Plain | None) -> str:
 
 
 def _by_program(figures: Plain, load: Plain, what: str, words: Words) -> str:
-    """How many of each program's requests; one figure if it is the same for all of them."""
-    counts = [told[what] for program in figures["programs"] for told in program["loads"] if _key(told) == _key(load)]
+    """Format a load's per-program request counts as a range, or as one number if all are equal, with their total."""
+    counts = [row[what] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
     if not counts:
         return NOTHING
     least, most = min(counts), max(counts)

@@ -1,4 +1,4 @@
-"""CPU and memory of a cluster's processes over time, read from /proc by a thread of its own."""
+"""Sample the CPU and memory usage of a cluster's processes from /proc in a background thread."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from ops.lab.report.facts import Usage
 
 EVERY_S: Final = 0.1
 SAMPLES_MAX: Final = 600
-"""Samples kept of a process; beyond it every second one goes and the interval doubles."""
+"""The maximum number of samples per process. Beyond it, every other sample is dropped and the interval doubles."""
 
 _TICKS_A_SECOND: Final = os.sysconf("SC_CLK_TCK")
 _PAGE_BYTES: Final = os.sysconf("SC_PAGE_SIZE")
 _STATE, _UTIME, _STIME, _RSS = 0, 11, 12, 21
-"""Places in /proc/PID/stat after the command's name (proc(5))."""
+"""Field indexes in /proc/PID/stat, counted from after the command name (see proc(5))."""
 
 
 @dataclass(slots=True)
-class _Series:
+class _ProcessSamples:
     pid: int = 0
     ticks: int = 0
     seen_us: int = 0
@@ -37,19 +37,21 @@ class _Series:
 
 
 class UsageSampler:
-    """Samples the processes that `pids` names, and the children of each together as "NAME workers", from its making
-    until `stop`. A process that died is missing until another one has its name."""
+    """Sample the processes returned by `pids`, from construction until `stop` is called.
+
+    The children of each process are summed under "NAME workers". A dead process has no samples until it is restarted.
+    """
 
     def __init__(self, pids: Callable[[], Mapping[str, int]], every_s: float = EVERY_S) -> None:
         self._pids = pids
         self._every_s = every_s
-        self._series: dict[str, _Series] = {}
+        self._series: dict[str, _ProcessSamples] = {}
         self._stopping = Event()
         self._thread = Thread(target=self._run, name="usage-sampler", daemon=True)
         self._thread.start()
 
     def stop(self) -> list[Usage]:
-        """End, and give what was sampled, by name."""
+        """Stop sampling and return the samples, sorted by process name."""
         self._stopping.set()
         self._thread.join()
         return [
@@ -68,17 +70,17 @@ class UsageSampler:
     def _sample(self) -> None:
         at_us = read_clock().boot_us
         for name, pid in dict(self._pids()).items():
-            used = _used(pid)
+            used = _read_usage(pid)
             if used is None:
                 continue
-            self._note(name, pid, at_us, *used)
-            children = [one for child in children_of(pid) if (one := _used(child)) is not None]
+            self._record(name, pid, at_us, *used)
+            children = [usage for child in children_of(pid) if (usage := _read_usage(child)) is not None]
             if children:
                 ticks, resident = (sum(part) for part in zip(*children, strict=True))
-                self._note(f"{name} workers", pid, at_us, ticks, resident)
+                self._record(f"{name} workers", pid, at_us, ticks, resident)
 
-    def _note(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:
-        series = self._series.setdefault(name, _Series())
+    def _record(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:
+        series = self._series.setdefault(name, _ProcessSamples())
         if series.pid == pid:
             seconds = (at_us - series.seen_us) / 1e6
             share = max(ticks - series.ticks, 0) / _TICKS_A_SECOND / seconds
@@ -89,13 +91,13 @@ class UsageSampler:
 
 
 def processor_s(pid: int) -> float:
-    """Processor time that a process has used so far, in seconds, in steps of a tick; 0 if it is gone."""
-    used = _used(pid)
+    """Return the CPU time that a process has used, in seconds at clock-tick resolution, or 0 if it has exited."""
+    used = _read_usage(pid)
     return 0.0 if used is None else used[0] / _TICKS_A_SECOND
 
 
-def _used(pid: int) -> tuple[int, int] | None:
-    """Ticks of CPU so far and resident bytes of a process, None if it is gone."""
+def _read_usage(pid: int) -> tuple[int, int] | None:
+    """Return a process's CPU ticks and resident bytes, or None if it has exited."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except (OSError, UnicodeDecodeError):
@@ -106,7 +108,7 @@ def _used(pid: int) -> tuple[int, int] | None:
 
 
 def children_of(pid: int) -> list[int]:
-    """The processes that a process, in any of its threads, has started and not left behind."""
+    """Return the ids of the current child processes of all of a process's threads."""
     try:
         threads = list(Path(f"/proc/{pid}/task").iterdir())
         return [int(child) for thread in threads for child in (thread / "children").read_text().split()]

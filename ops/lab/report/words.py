@@ -1,5 +1,4 @@
-"""What a report says, in each of its languages: `data/report.LANGUAGE.toml`. Keys are the same in all of them, and so
-are the fields in braces."""
+"""Load the report's message catalogs, `data/report.LANGUAGE.toml`. All have the same keys and placeholders."""
 
 from __future__ import annotations
 
@@ -14,6 +13,6 @@ LANGUAGES: Final = ("en", "es")
 
 @cache
 def words_of(language: str) -> Mapping[str, str]:
-    """Key -> text, in one of LANGUAGES."""
+    """Return the message catalog for one of `LANGUAGES`."""
     text = resources.files("ops").joinpath(f"data/report.{language}.toml").read_text(encoding="utf-8")
     return tomllib.loads(text)

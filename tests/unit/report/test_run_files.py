@@ -31,7 +31,7 @@ def test_a_run_does_not_begin_over_what_is_there(tmp_path: Path, name: str) -> N
     (tmp_path / name).write_text("important")
     refused = aulario("report", "--run", tmp_path)
     assert (refused.returncode, refused.stderr) == (
-        1, f"Error: {tmp_path} holds a run already: name another directory\n"
+        1, f"Error: {tmp_path} already contains a run: choose another directory\n"
     )  # fmt: skip
     assert (tmp_path / name).read_text() == "important"
 
@@ -39,7 +39,7 @@ def test_a_run_does_not_begin_over_what_is_there(tmp_path: Path, name: str) -> N
 @pytest.mark.parametrize("content", ["", "{}", '{"format": 2}', '{"format": 1}', "[]"])
 def test_what_is_no_run_is_refused_in_one_sentence(tmp_path: Path, content: str) -> None:
     (tmp_path / RUN_FILE).write_text(content)
-    with pytest.raises(NotARun, match="is not a run's"):
+    with pytest.raises(NotARun, match="is not a valid run file"):
         read_run(tmp_path)
 
 
@@ -47,7 +47,7 @@ def test_a_run_of_another_format_is_refused(tmp_path: Path) -> None:
     write_run(tmp_path, RUN, [])
     path = tmp_path / RUN_FILE
     path.write_text(path.read_text().replace('"format": 1', '"format": 2'))
-    with pytest.raises(NotARun, match="its format is another"):
+    with pytest.raises(NotARun, match="unsupported format version"):
         read_run(tmp_path)
 
 

@@ -23,7 +23,7 @@ def test_a_busy_process_and_one_that_is_gone() -> None:
             assert busy.stdout is not None
             busy.stdout.readline()
             sampler = UsageSampler(lambda: {"busy": busy.pid, "gone": 2**22 + 1, "us": os.getpid()}, every_s=0.01)
-            while not sum(sampler._series.get("busy", usage._Series()).cpu_percent[4:]):
+            while not sum(sampler._series.get("busy", usage._ProcessSamples()).cpu_percent[4:]):
                 os.sched_yield()
             sampled = {one.process: one for one in sampler.stop()}
         finally:
