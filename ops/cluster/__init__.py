@@ -1,11 +1,11 @@
-"""A cluster on this host: its directory, keys and processes, and what they say."""
+"""Manage a cluster on this host: its directory, keys, processes and status."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
 if not TYPE_CHECKING:  # new code imports from ops.cluster.running
-    _OF_RUNNING: Final = {
+    _LEGACY_NAMES: Final = {
         "FACULTIES",
         "INITIALISED_WITHIN_S",
         "READY_WITHIN_S",
@@ -16,8 +16,8 @@ if not TYPE_CHECKING:  # new code imports from ops.cluster.running
     }
 
     def __getattr__(name: str) -> Any:
-        """What the module `ops.cluster` gave before it became a package."""
-        if name not in _OF_RUNNING:
+        """Resolve the names that `ops.cluster` exported before it became a package."""
+        if name not in _LEGACY_NAMES:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         from ops.cluster import running
 

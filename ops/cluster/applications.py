@@ -1,4 +1,4 @@
-"""What commands need to know of a cluster's application. Its modules are imported when they are needed."""
+"""Look up the details of a cluster's application (rooms or chat), importing its modules lazily."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from nodes.replication.application import Application
     from nodes.transport.roles import Roles
 
-_ROOMS = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
+_ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
 
 
 def kinds_of(config: ClusterConfig) -> Kinds:
-    """The kinds of principals that a cluster has."""
+    """Return the kinds of principals that the cluster's application defines."""
     if config.application == CHAT:
         from nodes.chat.principals import KINDS as CHAT_KINDS
 
@@ -30,42 +30,42 @@ def kinds_of(config: ClusterConfig) -> Kinds:
 
 
 def principals_of(config: ClusterConfig) -> Sequence[Principal]:
-    """The principals that `aulario init` makes keys for."""
+    """Return the principals for which `aulario init` creates keys."""
     owners: Sequence[Principal] = _cluster_keys(config).principals_of(config)
     return owners
 
 
 def processes_of(config: ClusterConfig) -> Sequence[Principal]:
-    """The principals that are processes of the cluster."""
+    """Return the principals that are cluster processes."""
     processes: Sequence[Principal] = _cluster_keys(config).processes_of(config)
     return processes
 
 
 def projections_of(config: ClusterConfig) -> Sequence[Projection]:
-    """What the cluster's servers write snapshots of, before the first event."""
+    """Return the projections that the cluster's servers snapshot, in their initial state."""
     processes = import_module("nodes.chat.process" if config.application == CHAT else "nodes.rooms.server.process")
     application: Application = processes.application(config, config.servers[0])
     return application.projections()
 
 
 def roles_of(config: ClusterConfig) -> Roles:
-    """Who may connect to which door."""
+    """Return the access rules that define which principals may connect to each listener."""
     roles: Roles = import_module("nodes.chat.roles" if config.application == CHAT else "nodes.rooms.roles").ROLES
     return roles
 
 
 def import_processes(config: ClusterConfig) -> None:
-    """Import what the cluster's processes run, before they begin as copies of this one."""
-    own = ("nodes.chat.process",) if config.application == CHAT else _ROOMS
-    for module in ("ops.cluster.processes", "nodes.replication.witness", *own):
+    """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
+    modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
+    for module in ("ops.cluster.processes", "nodes.replication.witness", *modules):
         import_module(module)
 
 
 def _cluster_keys(config: ClusterConfig) -> ModuleType:
     if config.application == CHAT:
-        from nodes.chat import cluster_keys as of_chat
+        from nodes.chat import cluster_keys as chat_keys
 
-        return of_chat
-    from nodes.rooms import cluster_keys as of_rooms
+        return chat_keys
+    from nodes.rooms import cluster_keys as rooms_keys
 
-    return of_rooms
+    return rooms_keys

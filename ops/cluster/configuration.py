@@ -1,4 +1,4 @@
-"""`aulario init` and `aulario config`: write, show and validate a configuration."""
+"""`aulario init` and `aulario config`: create, show and validate a configuration."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_js
 @click.command()
 @directory_option
 @click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
-              help="How many servers a new cluster gets (default: 2).")  # fmt: skip
-@click.option("--base-port", type=int, help="Use the ports from here to 199 above instead of the usual ones.")
-@click.option("--faculties", type=click.IntRange(0), help="How many faculties (default: 10).")
+              help="Number of servers in a new cluster (default: 2).")  # fmt: skip
+@click.option("--base-port", type=int, help="Use the 200 ports starting at this one instead of the default ports.")
+@click.option("--faculties", type=click.IntRange(0), help="Number of faculties (default: 10).")
 @click.option("--pattern", type=click.Choice((*PATTERNS, BOTH)),
-              help="For every faculty (default: async). both: odd ids async, even ids lbb.")  # fmt: skip
-@click.option("--only", metavar="SERVER", help="Of a cluster that is there: only this server's missing data directory.")
-@click.option("--systemd", is_flag=True, help="Write units for the processes on this machine into DIR/systemd.")
-@click.option("--data-only", is_flag=True, hidden=True, help="Only data directories and keys of the cluster in force.")
+              help="Messaging pattern (default: async). both: async for odd ids, lbb for even.")  # fmt: skip
+@click.option("--only", metavar="SERVER", help="In an existing cluster, create only this server's data directory.")
+@click.option("--systemd", is_flag=True, help="Write systemd units for this machine's processes to DIR/systemd.")
+@click.option("--data-only", is_flag=True, hidden=True, help="Create only the data directories and keys.")
 def init(
     directory: Path,
     servers: int | None,
@@ -50,10 +50,10 @@ def init(
     systemd: bool,
     data_only: bool,
 ) -> None:
-    """Write aulario.toml into a directory, if it is missing, and make the data directories and the keys.
+    """Create a cluster's aulario.toml, data directories and keys, if they are missing.
 
-    An aulario.toml that is there is not changed: options that it contradicts are refused. On one of several machines
-    `--only` keeps it from making what belongs on the others.
+    An existing aulario.toml is never changed, and options that conflict with it are rejected. In a cluster on
+    several machines, use `--only` to avoid creating what belongs on the other machines.
 
     \b
     Examples:
@@ -77,8 +77,8 @@ def init(
             directory, servers=servers, base_port=base_port, faculties=faculties, pattern=pattern, overrides={}
         )
         if config != next_config(directory):
-            why = "init does not change it: edit it, or give these options to `aulario up`"
-            raise click.UsageError(f"{config_path(directory)} says otherwise, and {why}")
+            remedy = "init does not change it: edit it, or pass these options to `aulario up`"
+            raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
     from es.log.lmdb_log import DATA_FILE
     from nodes.keys.cluster_keys import make_missing
     from nodes.replication.datadir import initialise
@@ -86,7 +86,7 @@ def init(
 
     with alone_in(directory):
         if data_only or not any((server.data / DATA_FILE).exists() for server in config.servers):
-            initialise(config, leaves_unusable=data_only)  # with `up`, the server itself reports a damaged log
+            initialise(config, leaves_unusable=data_only)  # under `up`, the server reports a damaged log itself
         else:
             from_child(directory, partial(initialise, config))
         make_missing(config.keys, principals_of(config))
@@ -110,13 +110,13 @@ def _init_server(directory: Path, name: str) -> None:
 
     config = next_config(directory)
     server = config.server(name)
-    is_there = server.data.exists()
+    exists = server.data.exists()
     with alone_in(directory):
-        if is_there:
+        if exists:
             from_child(server.data, partial(initialise_server, config, server))
         else:
             initialise_server(config, server)
-    done = "there already" if is_there else "made"
+    done = "already exists" if exists else "created"
     click.echo(f"{server.data}: {done}, server {name} of cluster {config.cluster_id}")
 
 
@@ -135,9 +135,9 @@ def config() -> None:
 @directory_option
 @config_option
 def validate(directory: Path, config_file: Path | None) -> None:
-    """Say whether a configuration can be used; if not, name the file, the line and the key, and exit 2.
+    """Validate a configuration. On an error, print the file, line and key, and exit with 2.
 
-    It is what the next start would read, environment included, whether a cluster runs or not.
+    Checks what the next start would read, including environment variables, whether or not a cluster is running.
 
     \b
     Example:
@@ -145,24 +145,24 @@ def validate(directory: Path, config_file: Path | None) -> None:
     """
     from nodes.rooms.catalog_file import configured_catalog
 
-    found = _judged(directory, config_file)
+    found = _load_next(directory, config_file)
     configured_catalog(found)
     click.echo(f"ok: cluster {found.cluster_id}, {len(found.servers)} servers, "
                f"{count(len(found.faculties), 'faculty', 'faculties')}")  # fmt: skip
-    judged = config_path(directory.absolute()) if config_file is None else config_file
-    if sets_nothing(judged):
-        click.echo(f"{judged} is empty: the defaults hold", err=True)
+    path = config_path(directory.absolute()) if config_file is None else config_file
+    if sets_nothing(path):
+        click.echo(f"{path} is empty: using the defaults", err=True)
     if config_file is None and running_config(directory.absolute()) not in (None, found):
-        click.echo("the cluster that runs there was started with another one: aulario config show --running", err=True)
+        click.echo("the running cluster uses a different configuration: see aulario config show --running", err=True)
 
 
 @config.command()
 @directory_option
 @config_option
-@click.option("--running", is_flag=True, help="What the cluster that up runs in --dir was started with.")
+@click.option("--running", is_flag=True, help="Show the configuration of the cluster that `up` is running in --dir.")
 @output_option("toml", JSON)
 def show(directory: Path, config_file: Path | None, running: bool, output: str) -> None:
-    """Show every value that the next start would use: file, environment and defaults put together.
+    """Show the configuration that the next start would use, merged from the file, environment and defaults.
 
     \b
     Examples:
@@ -170,7 +170,7 @@ def show(directory: Path, config_file: Path | None, running: bool, output: str) 
       AULARIO_TIMING_PROFILE=slow aulario config show -o json
       aulario config show --dir cluster --running
     """
-    found = _started(directory, config_file) if running else _judged(directory, config_file)
+    found = _load_running(directory, config_file) if running else _load_next(directory, config_file)
     root = directory if config_file is None else config_file.parent
     if output == JSON:
         print_json(asdict(found))
@@ -183,32 +183,37 @@ def show(directory: Path, config_file: Path | None, running: bool, output: str) 
 @config_option
 @output_option(TABLE, JSON, CSV)
 def ports(directory: Path, config_file: Path | None, output: str) -> None:
-    """Show every port of a cluster, and who connects to it: what a firewall has to let through.
+    """List a cluster's ports and the clients of each, for setting up a firewall.
 
     \b
     Example:
       aulario config ports --dir cluster
     """
-    print_rows(_ports(_judged(directory, config_file)), ("host", "port", "process", "use", "from"), output)
+    print_rows(_ports(_load_next(directory, config_file)), ("host", "port", "process", "use", "from"), output)
 
 
 def _ports(found: ClusterConfig) -> Iterator[dict[str, object]]:
-    """A row for each port. Doors are called as in the configuration and in nodes.transport.roles."""
+    """Yield a row for each port, naming listeners as the configuration and `nodes.transport.roles` do."""
     from nodes.replication.server import DOORS
     from nodes.rooms.roles import PROGRAMS
     from nodes.transport.roles import HEARTBEATS, REQUESTS, WITNESS
 
-    of_servers = DOORS if found.engine is None else (REQUESTS, HEARTBEATS)
-    doors = [(f"server-{server.name}", door, getattr(server, door)) for server in found.servers for door in of_servers]
+    server_keys = DOORS if found.engine is None else (REQUESTS, HEARTBEATS)
+    listeners = [
+        (f"server-{server.name}", listener, getattr(server, listener))
+        for server in found.servers
+        for listener in server_keys
+    ]
     if found.engine is None:
-        doors.append(("witness", WITNESS, found.witness.endpoint))
-    doors += [(f"faculty-{faculty.id}", PROGRAMS, faculty.endpoint) for faculty in found.faculties]
+        listeners.append(("witness", WITNESS, found.witness.endpoint))
+    listeners += [(f"faculty-{faculty.id}", PROGRAMS, faculty.endpoint) for faculty in found.faculties]
     callers = roles_of(found).table
     for part in found.parts:
         kind = part.name.partition("-")[0]
-        doors.append((part.name, next(door for door in callers if door.startswith(kind)), part.endpoint))
-    for process, door, endpoint in doors:
-        yield _port(process, door, endpoint, ", ".join(callers[door]))
+        listener = next(name for name in callers if name.startswith(kind))
+        listeners.append((part.name, listener, part.endpoint))
+    for process, listener, endpoint in listeners:
+        yield _port(process, listener, endpoint, ", ".join(callers[listener]))
     for process, endpoint in process_names(found, with_standby=True).items():
         yield _port(process, "http", endpoint, "aulario status, Prometheus")
 
@@ -218,14 +223,14 @@ def _port(process: str, use: str, endpoint: str, callers: str) -> dict[str, obje
     return {"host": address.hostname, "port": address.port, "process": process, "use": use, "from": callers}
 
 
-def _judged(directory: Path, config_file: Path | None) -> ClusterConfig:
+def _load_next(directory: Path, config_file: Path | None) -> ClusterConfig:
     return next_config(directory.absolute()) if config_file is None else configuration(directory, config_file)
 
 
-def _started(directory: Path, config_file: Path | None) -> ClusterConfig:
+def _load_running(directory: Path, config_file: Path | None) -> ClusterConfig:
     if config_file is not None:
-        raise click.UsageError("--running is of a cluster's directory: give --dir")
+        raise click.UsageError("--running cannot be used with --config: pass the cluster's directory with --dir")
     found = running_config(directory.absolute())
     if found is None:
-        raise Stopped(f"aulario up runs no cluster in {directory.absolute()}", REFUSED)
+        raise Stopped(f"no cluster started by `aulario up` is running in {directory.absolute()}", REFUSED)
     return found

@@ -1,5 +1,7 @@
-"""A new process of `aulario` that begins as a copy of this one, with its modules loaded. To import them again would
-take longer than everything else that a start does."""
+"""Start an `aulario` process by forking without exec.
+
+The child inherits the loaded modules. Importing them again would take longer than the rest of its startup.
+"""
 
 from __future__ import annotations
 
@@ -16,24 +18,27 @@ from typing import Final, NoReturn
 
 from nodes.rooms.clients.interrupts import SIGNALS
 
-_ARGUMENTS: Final = slice(45, 49)
-"""Where /proc/PID/stat says at which addresses the command line and the environment stand, after the state."""
+_ADDRESS_FIELDS: Final = slice(45, 49)
+"""The fields of /proc/PID/stat with the addresses of the command line and environment, counted from the state field."""
 
 
 def can_be_copied() -> bool:
-    """Whether this process has one thread. A copy would have none of the others, but their locks."""
+    """Return whether this process is single-threaded and so safe to fork.
+
+    A forked child would inherit the locks of other threads, but not the threads that release them.
+    """
     return len(os.listdir("/proc/self/task")) == 1
 
 
 def run_as(command: Sequence[str], arguments: Sequence[str], environ: Mapping[str, str]) -> NoReturn:
-    """Run `aulario` with `arguments` in a process that was forked just now, as if `command` had started it."""
+    """Run `aulario` with `arguments` in a newly forked child, as if it had been started by `command`."""
     exit_code = 1
     try:
-        gc.freeze()  # an old object that is deleted later could close a new file with the same descriptor
+        gc.freeze()  # collecting an inherited file object could close a new file that reuses its descriptor
         os.closerange(3, os.sysconf("SC_OPEN_MAX"))
         os.environ.clear()
         os.environ.update(environ)
-        _show(command)
+        _set_process_title(command)
         for number in SIGNALS:
             if signal.getsignal(number) != signal.SIG_IGN:
                 signal.signal(number, signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL)
@@ -42,7 +47,7 @@ def run_as(command: Sequence[str], arguments: Sequence[str], environ: Mapping[st
         main(arguments)
     except SystemExit as end:
         exit_code = end.code if isinstance(end.code, int) else 1
-    except BaseException:  # noqa: BLE001 - what Python does at the end of a program
+    except BaseException:  # noqa: BLE001 - mimic the interpreter's handling of uncaught exceptions
         traceback.print_exc()
     finally:
         with suppress(OSError):
@@ -50,11 +55,14 @@ def run_as(command: Sequence[str], arguments: Sequence[str], environ: Mapping[st
         os._exit(exit_code)
 
 
-def _show(command: Sequence[str]) -> None:
-    """Have `ps` show this command line. It is written over the old one, and over the environment, which `os.environ`
-    keeps elsewhere once it was changed."""
+def _set_process_title(command: Sequence[str]) -> None:
+    """Set the command line that `ps` shows.
+
+    This overwrites the original command line and the environment block after it. That is safe because the environment
+    is stored elsewhere once it has been modified.
+    """
     Path("/proc/self/comm").write_text(Path(command[0]).name)
     fields = Path("/proc/self/stat").read_text().rpartition(")")[2].split()
-    begin, end, _, environ_end = map(int, fields[_ARGUMENTS])
+    begin, end, _, environ_end = map(int, fields[_ADDRESS_FIELDS])
     line = " ".join(command).encode(errors="surrogateescape").ljust(end - begin, b"\0")
     ctypes.memmove(begin, line[: environ_end - begin - 1] + b"\0", min(len(line) + 1, environ_end - begin))

@@ -1,4 +1,4 @@
-"""`aulario engine`: the stream that holds a cluster's log, and a NATS server to try it with."""
+"""`aulario engine`: populate the JetStream stream that stores a cluster's log, and run a test NATS server."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 
 PROGRAM: Final = "nats-server"
 OLDEST: Final = (2, 12, 3)
-"""Older versions may lose what they confirmed."""
+"""The minimum NATS server version. Older versions may lose acknowledged writes."""
 
 SERVE: Final = "engine-serve"
-"""The process of `aulario engine serve`."""
+"""The supervisor's name for the `aulario engine serve` process."""
 
 ANSWERS_WITHIN_S: Final = 20.0
 AGAIN_S: Final = 0.1
@@ -56,7 +56,7 @@ jetstream {{ store_dir: "{data}", sync_interval: always }}
 
 @click.group()
 def engine() -> None:
-    """Let a stream of NATS JetStream hold the log.
+    """Store the log in a NATS JetStream stream.
 
     \b
     Examples:
@@ -68,10 +68,10 @@ def engine() -> None:
 @engine.command()
 @directory_option
 def fill(directory: Path) -> None:
-    """Make the stream that [engine] names, and add what the servers here hold and it lacks.
+    """Create the stream configured in [engine], and append any events from the local servers' logs that it lacks.
 
-    Run this for a new cluster, for one that had a witness before, and after the stream was lost. If the servers are on
-    several machines, run it on the machine of the server that led last.
+    Run this for a new cluster, for one that previously used a witness, or after losing the stream. If the servers are
+    on several machines, run it on the machine of the most recent primary.
 
     \b
     Example:
@@ -79,19 +79,19 @@ def fill(directory: Path) -> None:
     """
     config = config_in_force(directory.absolute())
     if config.engine is None:
-        raise ConfigError("engine", "is missing: the servers of this cluster hold the log themselves")
+        raise ConfigError("engine", "is missing: this cluster stores its log on its servers, not in an engine")
     for server in observe(config)["servers"]:
         if server["in_sync"] and ENGINE.node not in server["in_sync"]:
             raise Stopped(f"server {server['name']} still runs without the engine: stop the whole cluster", REFUSED)
-    there, added = fill_stream(config, config.engine)
-    click.echo(f"stream {config.engine.stream}: {count(there, 'batch', 'batches')} there, {added} added")
+    present, added = fill_stream(config, config.engine)
+    click.echo(f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added} added")
 
 
 @engine.command()
 @directory_option
 @parent_option
 def serve(directory: Path, parent: int | None) -> None:
-    """Run the NATS server of a cluster that `aulario up --engine` made. It is only for a trial: it holds one copy.
+    """Run the NATS server of a cluster created by `aulario up --engine`. For testing only: it is not replicated.
 
     \b
     Example:
@@ -100,113 +100,127 @@ def serve(directory: Path, parent: int | None) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     if not is_on_trial(config):
-        raise ConfigError("engine", "does not name a NATS server of `aulario up --engine`")
+        raise ConfigError("engine", "does not point to a NATS server created by `aulario up --engine`")
     if parent is not None:
         die_with_parent(parent)
     data = directory / "nats"
     data.mkdir(exist_ok=True)
-    place = ":".join(map(str, _place(config)))
-    write_whole(data / "nats.conf", CONFIGURATION.format(place=place, data=data))
+    address = ":".join(map(str, _address(config)))
+    write_whole(data / "nats.conf", CONFIGURATION.format(place=address, data=data))
     program = program_path()
     os.execv(program, [program, "--config", str(data / "nats.conf")])
 
 
 def program_path() -> str:
-    """The NATS server of this environment or this host. Raises Stopped if there is none, or if it is too old."""
+    """Return the path of `nats-server` in this Python environment or on PATH. Raise `Stopped` if missing or too old."""
     path = shutil.which(PROGRAM, path=Path(sys.executable).parent) or shutil.which(PROGRAM)
     needed = f"install `{PROGRAM}` {'.'.join(map(str, OLDEST))} or newer from https://nats.io/download"
     if path is None:
-        raise Stopped(f"there is no `{PROGRAM}` on this host: {needed}", UNREACHABLE)
-    said = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout
-    version = re.findall(r"\d+", said)
+        raise Stopped(f"`{PROGRAM}` was not found on this host: {needed}", UNREACHABLE)
+    output = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout
+    version = re.findall(r"\d+", output)
     if tuple(map(int, version[:3])) < OLDEST:
         raise Stopped(f"{path} is version {'.'.join(version[:3])}: {needed}", UNREACHABLE)
     return path
 
 
 def why_silent(config: ClusterConfig) -> str | None:
-    """Why the NATS server of `aulario up --engine` cannot be used yet."""
+    """Return why the NATS server of `aulario up --engine` is not reachable yet, or None if it is."""
     try:
-        socket.create_connection(_place(config), timeout=1.0).close()
+        socket.create_connection(_address(config), timeout=1.0).close()
     except OSError as error:
-        return f"{PROGRAM} does not answer: {error}"
+        return f"could not connect to {PROGRAM}: {error}"
     return None
 
 
-def _place(config: ClusterConfig) -> tuple[str, int]:
-    """Where that server listens."""
+def _address(config: ClusterConfig) -> tuple[str, int]:
+    """Return the host and port of the NATS server of `aulario up --engine`."""
     host, _, port = trial_engine(config).urls[0].partition("//")[2].rpartition(":")
     return host, int(port)
 
 
-# -- filling
+# -- populating the stream
 
 
 def fill_stream(config: ClusterConfig, engine: EngineConfig) -> tuple[int, int]:
-    """How many batches were in the stream, and how many were added. Raises Stopped, LogError."""
-    here = logs_that_ran(config, logs_here(config))
-    signed = [one for data in here for server in config.servers for one in _signed(data, server.name)]
-    end, data = from_child(place_of(here), lambda: max((_end_of(data, signed), data) for data in here))
-    return from_child(data, lambda: asyncio.run(_filled(config, engine, data, end, signed)))
+    """Append missing batches to the stream, and return the numbers of batches already present and added.
+
+    May raise `Stopped` or `LogError`.
+    """
+    local_logs = logs_that_ran(config, logs_here(config))
+    signed = [
+        checkpoint
+        for data in local_logs
+        for server in config.servers
+        for checkpoint in _stored_checkpoints(data, server.name)
+    ]
+    end, data = from_child(place_of(local_logs), lambda: max((_end_of(data, signed), data) for data in local_logs))
+    return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed)))
 
 
 class End(NamedTuple):
-    """The last event of a log that may have been confirmed."""
+    """The position of the last event in a log that may have been acknowledged to a client."""
 
     epoch: int
     seq: int
 
 
-def _signed(data: Path, server: str) -> Iterable[Checkpoint]:
-    """The checkpoints of a server that a data directory keeps. The events up to them were confirmed."""
-    kept = read(head_path(data, server), HEADS_BYTES_MAX)
-    return [] if kept is None else [one.checkpoint for one in kept.signed]
+def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
+    """Return a server's signed checkpoints stored in a data directory. All events up to them were committed."""
+    stored = read(head_path(data, server), HEADS_BYTES_MAX)
+    return [] if stored is None else [item.checkpoint for item in stored.signed]
 
 
 def _end_of(data: Path, signed: Iterable[Checkpoint]) -> End:
-    """The last event that may have been confirmed. The stored commit point is older than that. So in a log without an
-    engine, all events count. In a copy of an engine's log, those up to the last checkpoint count: the engine may never
-    have taken the others."""
+    """Return the position of the last event that may have been acknowledged to a client.
+
+    The stored commit position lags behind it, so in a log without an engine every event counts. In a local copy of an
+    engine's log, only events up to the last checkpoint count, because the engine may never have accepted later ones.
+    """
     with opened(data) as log:
         head_seq = log.head().seq
-        held = (one.seq for one in signed if one.seq <= head_seq and contradiction(log, one) is None)
-        last = log.batch_at(max([log.commit_seq(), *held]) if is_engines(log) else head_seq)
+        matching = (item.seq for item in signed if item.seq <= head_seq and contradiction(log, item) is None)
+        last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
         return End(0, 0) if last is None else End(last.epoch, last.last_seq)
 
 
-async def _filled(
+async def _fill(
     config: ClusterConfig, engine: EngineConfig, data: Path, end: End, signed: Iterable[Checkpoint]
 ) -> tuple[int, int]:
-    stream, there = await _ready_stream(engine)
+    stream, present = await _open_stream(engine)
     try:
         with opened(data) as log:
-            place = await stream.find(end.seq)
-            known = log.stamp_at(place.seq) if place.seq else None
-            if known is not None and (known.last_seq, known.hash) != (place.seq, place.hash):
-                raise Stopped(f"the stream {stream.name} has another history than {data}: compare the logs", INTEGRITY)
-            if there > place.position:
-                return there, 0
-            for one in signed:
-                if (one.epoch, one.seq) > end:
-                    why = f"server {one.node} had confirmed events up to {one.seq}, and no log here has them"
-                    raise Stopped(f"{why}: run this where that server is", REFUSED)
-            missing = committed(log, place.seq + 1, end.seq) if end.seq else [first_batch(config)]
-            return there, await _append(stream, place.position, missing)
+            found = await stream.find(end.seq)
+            known = log.stamp_at(found.seq) if found.seq else None
+            if known is not None and (known.last_seq, known.hash) != (found.seq, found.hash):
+                problem = f"the history in stream {stream.name} diverges from the log in {data}"
+                raise Stopped(f"{problem}: compare the logs", INTEGRITY)
+            if present > found.position:
+                return present, 0
+            for checkpoint in signed:
+                if (checkpoint.epoch, checkpoint.seq) > end:
+                    why = f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
+                    raise Stopped(f"{why}: run this command on that server's machine", REFUSED)
+            missing = committed(log, found.seq + 1, end.seq) if end.seq else [first_batch(config)]
+            return present, await _append(stream, found.position, missing)
     finally:
         await stream.close()
 
 
-async def _ready_stream(engine: EngineConfig) -> tuple[Stream, int]:
-    """The stream, which is made if it is missing, and its length. Raises Stopped with what NATS said last."""
+async def _open_stream(engine: EngineConfig) -> tuple[Stream, int]:
+    """Connect to the stream, creating it if necessary, and return it with its length.
+
+    Raise `Stopped` with the last NATS error on failure.
+    """
     from nats.errors import Error as NatsError
     from nats.js.errors import NotFoundError
 
     from nodes.engine.stream import Stream
 
-    said = ["no connection"]
+    errors = ["no connection"]
 
     async def on_error(error: Exception) -> None:
-        said.append(str(error))
+        errors.append(str(error))
 
     stream = Stream(engine, "fill", on_error)
     try:
@@ -217,17 +231,20 @@ async def _ready_stream(engine: EngineConfig) -> tuple[Stream, int]:
                     return stream, await stream.length()
                 except NotFoundError:
                     await stream.create()
-                except NatsError as error:  # a cluster that starts has no leader yet
+                except NatsError as error:  # a NATS cluster that is still starting has no leader
                     await on_error(error)
                     await asyncio.sleep(AGAIN_S)
     except (TimeoutError, NatsError) as error:
         await stream.close()
-        why = said[-1] if isinstance(error, TimeoutError) else str(error)
-        raise Stopped(f"{' '.join(engine.urls)} did not answer as needed: {why}", UNREACHABLE) from None
+        why = errors[-1] if isinstance(error, TimeoutError) else str(error)
+        raise Stopped(f"could not open the stream at {' '.join(engine.urls)}: {why}", UNREACHABLE) from None
 
 
 def first_batch(config: ClusterConfig) -> Batch:
-    """The beginning of a new cluster's log. Servers never make it, because an empty stream may have lost its events."""
+    """Build the first batch of a new cluster's log.
+
+    Servers never write it themselves, because an empty stream could also be one that has lost its events.
+    """
     batch = BatchBuilder(1, 1, GENESIS_HASH, time.time_ns() // 1_000)
     in_sync = (config.preferred, ENGINE.node)
     batch.add(events.APPLICATION, events.record(events.EpochStarted(config.preferred, in_sync, "start", 0, 0)))
@@ -235,12 +252,15 @@ def first_batch(config: ClusterConfig) -> Batch:
 
 
 async def _append(stream: Stream, position: int, batches: Iterable[Batch]) -> int:
-    """Append these after that position, many at a time: no server has begun yet. Gives their number."""
+    """Append batches after `position` and return their number.
+
+    The writes can be pipelined because no server is writing to the stream yet.
+    """
     batches, added = iter(batches), 0
-    while portion := tuple(islice(batches, BATCHES_AT_ONCE)):
+    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
         begin = position + added
-        stand = await asyncio.gather(*(stream.append(one.data, begin + i) for i, one in enumerate(portion)))
-        if not all(stand):
-            raise Stopped("another process writes to the stream: stop it, and run this again", REFUSED)
-        added += len(portion)
+        appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))
+        if not all(appended):
+            raise Stopped("another process is writing to the stream: stop it, and run this again", REFUSED)
+        added += len(chunk)
     return added

@@ -1,4 +1,4 @@
-"""`aulario keys`: the keys on this host, and which of them are let in."""
+"""`aulario keys`: manage the keys on this host and the list of allowed keys."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from ops.terminal.output import CSV, JSON, TABLE, in_order, output_option, print
 from ops.terminal.streams import telling
 
 LISTENING = ("server", "witness", "faculty", "binder", "lock", "store")
-"""Kinds of principals that others connect to."""
+"""The kinds of principals that accept connections."""
 
 _NO_KEY: Mapping[str, Any] = {
     "principal": None, "fingerprint": None, "created": None, "allowed": False, "secret": False, "file": None,
@@ -44,7 +44,7 @@ COLUMNS = ("principal", "fingerprint", "created", "allowed", "secret", "problem"
 
 
 def named_principal(text: str) -> Principal:
-    """The type of an option or argument that names a principal of either application."""
+    """Parse a command-line value as a principal of either application (rooms or chat)."""
     with suppress(ValueError):
         return principals.principal(text, OF_CHAT)
     try:
@@ -54,19 +54,19 @@ def named_principal(text: str) -> Principal:
 
 
 def named_key(text: str) -> str:
-    """The type of an option that names a key by its fingerprint."""
+    """Validate a command-line value as a key fingerprint."""
     if re.fullmatch(f"[0-9a-f]{{{FINGERPRINT_CHARS}}}", text):
         return text
-    raise click.BadParameter(f"{text!r} is no fingerprint, which is {FINGERPRINT_CHARS} hexadecimal digits")
+    raise click.BadParameter(f"{text!r} is not a fingerprint: expected {FINGERPRINT_CHARS} hexadecimal digits")
 
 
 @click.group()
 def keys() -> None:
-    """Make, list, allow, revoke and rotate the keys by which everybody knows everybody.
+    """Create, list, allow, revoke and rotate the keys that authenticate processes and users.
 
     A PRINCIPAL is server:NAME, witness, faculty:ID, program:FACULTY/ID, program:FACULTY/* (all programs of
     a faculty), operator:NAME or auditor:NAME; in a chat also user:NAME, censor:NAME or advertiser:NAME.
-    `aulario init` makes the keys of everybody in the configuration.
+    `aulario init` creates keys for every principal in the configuration.
 
     \b
     Examples:
@@ -77,11 +77,11 @@ def keys() -> None:
 
 @keys.command()
 @click.argument("principal", type=named_principal)
-@click.option("--allow/--no-allow", default=True, help="Let the new key in here (default), or only make it.")
+@click.option("--allow/--no-allow", default=True, help="Allow the new key on this host (default), or only create it.")
 @directory_option
 @config_option
 def new(principal: Principal, allow: bool, directory: Path, config_file: Path | None) -> None:
-    """Make the keys of a principal that has none on this host, and say which file to carry to the other hosts.
+    """Create keys for a principal that has none on this host, and print the public file to copy to other hosts.
 
     \b
     Examples:
@@ -90,10 +90,10 @@ def new(principal: Principal, allow: bool, directory: Path, config_file: Path | 
     """
     config = configuration(directory, config_file)
     if not _is_configured(principal, config):
-        click.echo(f"note: {principal} is nobody in this configuration", err=True)
+        click.echo(f"note: {principal} does not appear in this configuration", err=True)
     public = make_keys(config.keys, principal, let_in=allow)
     with telling(f"{principal} has the key {public.fingerprint}{'' if allow else ', which is not allowed here'}"):
-        _say_made(config.keys, public, allowed=allow)
+        _print_created(config.keys, public, allowed=allow)
 
 
 @keys.command("list")
@@ -101,9 +101,9 @@ def new(principal: Principal, allow: bool, directory: Path, config_file: Path | 
 @config_option
 @output_option(TABLE, JSON, CSV)
 def list_keys(directory: Path, config_file: Path | None, output: str) -> None:
-    """Show every key: whose, when it was made, whether it is let in, whether its secret is here, and what is wrong.
+    """List each key's principal, creation time and problems, and whether it is allowed and has its secret here.
 
-    The file to carry to other hosts is allowed/PRINCIPAL.FINGERPRINT.toml (`file` in JSON and CSV).
+    The file to copy to other hosts is allowed/PRINCIPAL.FINGERPRINT.toml (`file` in JSON and CSV).
 
     \b
     Examples:
@@ -111,10 +111,10 @@ def list_keys(directory: Path, config_file: Path | None, output: str) -> None:
       aulario keys list -o json
     """
     config = configuration(directory, config_file)
-    place = config.keys
-    print_rows(_rows(place, kinds_of(config)), COLUMNS if output == TABLE else (*COLUMNS, "file"), output)
+    keys_dir = config.keys
+    print_rows(_rows(keys_dir, kinds_of(config)), COLUMNS if output == TABLE else (*COLUMNS, "file"), output)
     if output == TABLE:
-        click.echo(f"public files, to be carried to other hosts: {allowed_directory(place)}")
+        click.echo(f"public files to copy to other hosts: {allowed_directory(keys_dir)}")
 
 
 @keys.command()
@@ -122,7 +122,7 @@ def list_keys(directory: Path, config_file: Path | None, output: str) -> None:
 @directory_option
 @config_option
 def allow(file: Path, directory: Path, config_file: Path | None) -> None:
-    """Let in a key that was made on another host, by its public file.
+    """Allow a key that was created on another host, given its public file.
 
     \b
     Example:
@@ -134,7 +134,7 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
     allowed = f"allowed: {public.principal} {public.fingerprint}"
     with telling(allowed):
         click.echo(allowed)
-        _say_still_let_in(public.principal, others, where_of(directory, config_file))
+        _print_still_allowed(public.principal, others, where_of(directory, config_file))
 
 
 @keys.command()
@@ -144,131 +144,132 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
     "fingerprint",
     type=named_key,
     metavar="FINGERPRINT",
-    help="Only this key (default: all of the principal's).",
+    help="Revoke only this key (default: all of the principal's keys).",
 )
 @directory_option
 @config_option
 def revoke(principal: Principal, fingerprint: str | None, directory: Path, config_file: Path | None) -> None:
-    """Let a principal in no more. Its secret stays where it is, but opens nothing on this host.
+    """Revoke a principal's keys on this host. The secret keys are not deleted, but are no longer accepted here.
 
     \b
     Examples:
       aulario keys revoke operator:ana
       aulario keys revoke server:b --key 4f1c09a2b7d85e63
     """
-    place = configuration(directory, config_file).keys
-    ended = revoke_keys(place, principal, fingerprint)
-    if not ended:
+    keys_dir = configuration(directory, config_file).keys
+    revoked = revoke_keys(keys_dir, principal, fingerprint)
+    if not revoked:
         which = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
-        raise Stopped(f"{which} is allowed in {allowed_directory(place)}", REFUSED)
-    with telling(f"revoked: {principal} {', '.join(ended)}"):
-        for one in ended:
-            click.echo(f"revoked: {principal} {one}")
+        raise Stopped(f"{which} is allowed in {allowed_directory(keys_dir)}", REFUSED)
+    with telling(f"revoked: {principal} {', '.join(revoked)}"):
+        for key in revoked:
+            click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster:")
-        _say_revoke(principal, ended, where_of(directory, config_file))
+        _print_revoke_commands(principal, revoked, where_of(directory, config_file))
 
 
 @keys.command()
 @click.argument("principal", type=named_principal)
-@click.option("--keep-old", is_flag=True, help="Go on letting the old key in, for whoever else has a copy of it.")
+@click.option("--keep-old", is_flag=True, help="Keep allowing the old key, for other holders of a copy.")
 @directory_option
 @config_option
 def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: Path | None) -> None:
-    """Make new keys in place of a principal's on this host. A process that runs here takes them up by itself; other
-    hosts do not reach it, nor it them, until they allow the file that is named. What to do there is printed.
+    """Replace a principal's keys on this host, and print the commands to run on the other hosts.
 
-    Secret keys that are damaged, or that others may have read, are replaced as well.
+    A process running on this host picks up the new keys automatically. It cannot communicate with other hosts until
+    they allow the new public file. Secret keys that are damaged or readable by other users are replaced too.
 
     \b
     Examples:
       aulario keys rotate server:b
       aulario keys rotate server:b --keep-old
     """
-    place, where = configuration(directory, config_file).keys, where_of(directory, config_file)
-    rotated = rotate_keys(place, principal, keep_old=keep_old)
-    with telling(f"{principal} has the key {rotated.public.fingerprint} now, to be carried to the other hosts"):
-        file = _say_made(place, rotated.public, allowed=True)
-        for one in rotated.ended:
-            click.echo(f"revoked: {principal} {one}")
+    keys_dir, where = configuration(directory, config_file).keys, where_of(directory, config_file)
+    rotated = rotate_keys(keys_dir, principal, keep_old=keep_old)
+    with telling(f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"):
+        file = _print_created(keys_dir, rotated.public, allowed=True)
+        for key in rotated.ended:
+            click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster, once the public file is there:")
         click.echo(f"  aulario keys allow {file.name} {where}")
-        _say_revoke(principal, rotated.ended, where)
-        _say_still_let_in(principal, rotated.others, where)
+        _print_revoke_commands(principal, rotated.ended, where)
+        _print_still_allowed(principal, rotated.others, where)
 
 
 def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
-    """Whether a configuration names a principal, or the faculty of a program. People who run commands are in no
-    configuration."""
+    """Return whether the configuration contains a principal or, for a program, its faculty.
+
+    Other kinds, such as operators, are never listed in the configuration and always pass.
+    """
     if owner.kind == "server":
-        return owner.name in {one.name for one in config.servers}
+        return owner.name in {item.name for item in config.servers}
     if owner.kind in ("faculty", "program"):
-        return owner.name.partition("/")[0] in {str(one.id) for one in config.faculties}
+        return owner.name.partition("/")[0] in {str(item.id) for item in config.faculties}
     return True
 
 
-def _say_made(place: Path, public: PublicKeys, *, allowed: bool) -> Path:
-    file = (allowed_directory(place) if allowed else public_directory(place)) / public_name(public)
-    click.echo(f"made: {public.principal} {public.fingerprint}{'' if allowed else ', which is not allowed here'}")
-    click.echo(f"public file, to be carried to other hosts: {file}")
+def _print_created(keys_dir: Path, public: PublicKeys, *, allowed: bool) -> Path:
+    file = (allowed_directory(keys_dir) if allowed else public_directory(keys_dir)) / public_name(public)
+    click.echo(f"created: {public.principal} {public.fingerprint}{'' if allowed else ', which is not allowed here'}")
+    click.echo(f"public file to copy to other hosts: {file}")
     return file
 
 
-def _say_still_let_in(principal: Principal, others: Iterable[str], where: str) -> None:
-    for one in others:
-        click.echo(f"still let in: {principal} {one}; once nobody uses it any more, on every host:")
-        _say_revoke(principal, [one], where)
+def _print_still_allowed(principal: Principal, others: Iterable[str], where: str) -> None:
+    for key in others:
+        click.echo(f"still allowed: {principal} {key}; once it is no longer in use, run on every host:")
+        _print_revoke_commands(principal, [key], where)
 
 
-def _say_revoke(principal: Principal, fingerprints: Iterable[str], where: str) -> None:
-    for one in fingerprints:
-        click.echo(f"  {_revoke_command(principal, one)} {where}")
+def _print_revoke_commands(principal: Principal, fingerprints: Iterable[str], where: str) -> None:
+    for key in fingerprints:
+        click.echo(f"  {_revoke_command(principal, key)} {where}")
 
 
 def _revoke_command(principal: Principal, fingerprint: str) -> str:
     return f"aulario keys revoke {quote(str(principal))} --key {fingerprint}"
 
 
-def _rows(place: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
-    """Keys that are let in or have their secret here, by principal; then files that hold no key."""
-    allowed = AllowList(place)
-    below = allowed_directory(place)
-    rows = {(one.principal, one.fingerprint): _row(one, below, allowed=True) for one in allowed.all()}
+def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
+    """Yield a row for each key that is allowed or has its secret here, by principal, then one per invalid key file."""
+    allowed = AllowList(keys_dir)
+    key_dir = allowed_directory(keys_dir)
+    rows = {(item.principal, item.fingerprint): _row(item, key_dir, allowed=True) for item in allowed.all()}
     problems = [*allowed.problems]
-    for stored in stored_secrets(place, kinds):
+    for stored in stored_secrets(keys_dir, kinds):
         if stored.public is None:
             problems.append(stored.problem or "")
             continue
         key = (stored.public.principal, stored.public.fingerprint)
-        row = rows.setdefault(key, _row(stored.public, public_directory(place), allowed=False))
-        row |= {"secret": True, "problem": stored.problem or _superseded(stored.public, allowed)}
+        row = rows.setdefault(key, _row(stored.public, public_directory(keys_dir), allowed=False))
+        row |= {"secret": True, "problem": stored.problem or _missing_secret_warning(stored.public, allowed)}
     for row in sorted(rows.values(), key=lambda row: (in_order(row["principal"]), row["created"])):
-        yield row | {"problem": row["problem"] or _outlived(row, allowed)}
-    yield from ({**_NO_KEY, "problem": sentence} for sentence in problems)
+        yield row | {"problem": row["problem"] or _old_key_warning(row, allowed)}
+    yield from ({**_NO_KEY, "problem": problem} for problem in problems)
 
 
-def _row(public: PublicKeys, below: Path, *, allowed: bool) -> dict[str, Any]:
-    file = below / public_name(public)
+def _row(public: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
+    file = key_dir / public_name(public)
     return {
         "principal": str(public.principal), "fingerprint": public.fingerprint, "created": public.created,
         "allowed": allowed, "secret": False, "problem": None, "file": str(file) if file.exists() else None,
     }  # fmt: skip
 
 
-def _outlived(row: Mapping[str, Any], allowed: AllowList) -> str | None:
-    """The problem of a key that is let in although its principal has a newer one: it still opens the door."""
+def _old_key_warning(row: Mapping[str, Any], allowed: AllowList) -> str | None:
+    """Return a warning if this key is still allowed although its principal has a newer one."""
     owner = principals.principal(row["principal"])
     newest = allowed.newest(owner)
     if not row["allowed"] or newest is None or newest.fingerprint == row["fingerprint"]:
         return None
     return (
-        f"let in besides a newer key; once nobody uses it, on every host: "
+        f"still allowed despite a newer key; once it is no longer in use, run on every host: "
         f"{_revoke_command(owner, row['fingerprint'])}"
     )
 
 
-def _superseded(public: PublicKeys, allowed: AllowList) -> str | None:
-    """The problem of a key that is not the newest of its principal: peers expect the newest, and its secret is not
-    here."""
+def _missing_secret_warning(public: PublicKeys, allowed: AllowList) -> str | None:
+    """Return a warning if a listening principal's local key is not the newest one, which its peers expect."""
     newest = allowed.newest(public.principal)
     if public.principal.kind not in LISTENING or newest in (None, public):
         return None

@@ -1,4 +1,4 @@
-"""`aulario server`, `witness` and `faculty`: one process of a cluster each, in the foreground."""
+"""`aulario server`, `witness` and `faculty`: run a single cluster process in the foreground."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ops.terminal.options import configuration, process_options
 
 
 def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
-    """Set up the process. Gives its configuration."""
+    """Set up logging and parent-death handling for this process, and return its configuration."""
     if options["parent"] is not None:
         from nodes.process.parent import die_with_parent
 
@@ -27,10 +27,10 @@ def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
 
 @click.command()
 @click.argument("name")
-@click.option("--rebuild", is_flag=True, help="If its log is damaged, set it aside and fill a new one from its peer.")
+@click.option("--rebuild", is_flag=True, help="If the log is damaged, move it aside and rebuild it from a peer.")
 @process_options
 def server(name: str, rebuild: bool, **options: Any) -> None:
-    """Run the server NAME: primary or backup, whichever the cluster needs.
+    """Run the server NAME, as primary or backup depending on the state of the cluster.
 
     Its data directory must exist: see aulario init.
 
@@ -41,23 +41,31 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
       aulario server b --dir cluster --rebuild
     """
     config = begin("server", name, options)
-    own = config.server(name)
+    server_config = config.server(name)
     from nodes.replication import datadir
 
     if rebuild:
-        aside = datadir.rebuild(config, own)
-        done = "log set aside; its peer fills the new one" if aside else "log is sound, nothing to rebuild"
-        logs.logger().warning(done, set_aside=str(aside) if aside else None)
+        aside = datadir.rebuild(config, server_config)
+        message = "damaged log moved aside; rebuilding from a peer" if aside else "log is intact, nothing to rebuild"
+        logs.logger().warning(message, set_aside=str(aside) if aside else None)
 
-    _run_server(config, name)
+    if config.application == CHAT:
+        from nodes.chat.process import run_server
+
+        run_server(config, name)
+    else:
+        from nodes.rooms.server import process
+
+        process.run(config, name)
 
 
 @click.command()
-@click.option("--rebuild", is_flag=True, help="If its register is missing, damaged or an old copy, make it anew from "
-              "what all servers know. They must be stopped, and their directories here.")  # fmt: skip
+@click.option("--rebuild", is_flag=True, help="If the register (epoch, primary and in-sync servers) is missing, "
+              "damaged or outdated, rebuild it from the servers' data. All servers must be stopped, with their "
+              "directories on this machine.")  # fmt: skip
 @process_options
 def witness(rebuild: bool, **options: Any) -> None:
-    """Run the witness, which says who may lead when a server falls silent.
+    """Run the witness, which decides which server may be primary when one stops responding.
 
     \b
     Examples:
@@ -69,20 +77,21 @@ def witness(rebuild: bool, **options: Any) -> None:
     from nodes.replication import witness as process
 
     if rebuild:
-        is_anew, absent = datadir.rebuild_witness(config)
-        done = "made anew from what the servers know" if is_anew else "stays: no server that is here knows a newer one"
-        logs.logger().warning(f"register {done}", not_here=", ".join(absent) or "nobody")
+        is_rebuilt, absent = datadir.rebuild_witness(config)
+        message = "rebuilt from the servers' data" if is_rebuilt else "unchanged: no local server has a newer one"
+        logs.logger().warning(f"register {message}", not_here=", ".join(absent) or "nobody")
 
     process.run(config)
 
 
 @click.command()
 @click.argument("faculty_ids", metavar="ID…", type=int, nargs=-1, required=True)
-@click.option("--pattern", type=click.Choice(PATTERNS), help="How it speaks to the servers (default: configured).")
+@click.option("--pattern", type=click.Choice(PATTERNS), help="Messaging pattern to use (default: as configured).")
 @process_options
 def faculty(faculty_ids: tuple[int, ...], pattern: str | None, **options: Any) -> None:
-    """Run the faculty ID: it takes its programs' requests to the active server. Several ids make one process that is
-    all of these faculties, which costs less than one for each.
+    """Run the faculty ID, which forwards its programs' requests to the primary.
+
+    Given several ids, one process serves all of them, which uses fewer resources than one process each.
 
     \b
     Examples:
@@ -94,20 +103,8 @@ def faculty(faculty_ids: tuple[int, ...], pattern: str | None, **options: Any) -
     for faculty_id in faculty_ids:
         config.faculty(faculty_id)
     if pattern is not None:
-        chosen = (replace(one, pattern=pattern) if one.id in faculty_ids else one for one in config.faculties)
+        chosen = (replace(item, pattern=pattern) if item.id in faculty_ids else item for item in config.faculties)
         config = replace(config, faculties=tuple(chosen))
     from nodes.rooms.faculty import process
 
     process.run(config, tuple(dict.fromkeys(faculty_ids)))
-
-
-def _run_server(config: ClusterConfig, name: str) -> None:
-    """Run a server with its application until SIGTERM or SIGINT."""
-    if config.application == CHAT:
-        from nodes.chat.process import run_server as run_manager
-
-        run_manager(config, name)
-    else:
-        from nodes.rooms.server import process
-
-        process.run(config, name)

@@ -1,4 +1,4 @@
-"""An option for a public key file. It is read at once; a file without keys is wrong usage."""
+"""A click parameter type that loads a public key file, and reports an invalid file as a usage error."""
 
 from __future__ import annotations
 
@@ -23,4 +23,4 @@ class _PublicKeyFile(click.Path):
 
 
 PUBLIC_KEY_FILE = _PublicKeyFile()
-"""The type of such an option. The command gets PublicKeys."""
+"""The parameter type for a public key file. The command receives the loaded `PublicKeys`."""

@@ -1,4 +1,4 @@
-"""The reference deployment: ten faculties with five programs each (A2), as `data/programs.csv` names them."""
+"""The reference deployment (A2): ten faculties with five programs each, named in `data/programs.csv`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from nodes.config.cluster import FacultyName
 
 @cache
 def faculty_names() -> Mapping[int, FacultyName]:
-    """Faculties by id, with their programs by id."""
+    """Return the names of the faculties and their programs, by id."""
     text = (Path(__file__).parents[1] / "data/programs.csv").read_text(encoding="utf-8")
     faculties: dict[int, str] = {}
     programs: dict[int, dict[int, str]] = {}

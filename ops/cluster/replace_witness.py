@@ -1,4 +1,4 @@
-"""`aulario replace-witness`: a cluster's directory for the machine that takes the place of the witness's."""
+"""`aulario replace-witness`: prepare the cluster directory for a machine that replaces the witness's machine."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from ops.terminal.options import directory_option
 
 @click.command("replace-witness")
 @click.argument("new", type=click.Path(file_okay=False, path_type=Path))
-@click.option("--witness-only", is_flag=True, help="The faculties ran elsewhere, and keep their keys.")
+@click.option("--witness-only", is_flag=True, help="Keep the faculties' keys, because they ran on another machine.")
 @directory_option
 def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
-    """Make NEW, the cluster's directory for a new machine, after the one with the witness and the faculties was lost.
+    """Create NEW, the cluster directory for a machine that replaces the lost witness and faculty machine.
 
-    Stop all servers first. Then run this on the machine of each server, one after the other. Carry NEW along, and at
-    the end to the new machine. The first run makes new keys for what ran on the lost machine. Each run allows them.
+    Stop all servers first. Run this on each server's machine in turn, copying NEW from one to the next and finally to
+    the new machine. The first run creates new keys for the lost machine's processes, and every run allows them.
 
     \b
     Example:
@@ -36,13 +36,13 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     from nodes.replication.datadir import known_servers, save_known
 
     config = next_config(directory)
-    own = [server for server in config.servers if server.data.exists()]
-    if not own:
-        raise Stopped(f"{directory.absolute()} has no server's data: run this where the servers are", REFUSED)
+    local_servers = [server for server in config.servers if server.data.exists()]
+    if not local_servers:
+        raise Stopped(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
     if not config_path(new).exists():
-        _begin(new, config, directory, witness_only=witness_only)
+        _create_directory(new, config, directory, witness_only=witness_only)
     witness = next_config(new.absolute()).witness
-    for server in own:
+    for server in local_servers:
         save_known(server, witness.data)
     for stored in stored_secrets(new / "keys", kinds_of(config)):
         if stored.public is not None:
@@ -52,11 +52,12 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     where = f"the machine of server {missing[0]}: this command" if missing else (
         "the new machine, as its cluster's directory: aulario witness --rebuild"
     )  # fmt: skip
-    click.echo(f"{new}: has what {' and '.join(f'server {name}' for name in known)} knew; next, on {where}")
+    saved = " and ".join(f"server {name}" for name in known)
+    click.echo(f"{new}: saved the state of {saved}; next, on {where}")
 
 
-def _begin(new: Path, config: ClusterConfig, directory: Path, *, witness_only: bool) -> None:
-    """Make the directory, with new keys for what ran on the lost machine."""
+def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witness_only: bool) -> None:
+    """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
     shutil.copytree(config.keys, new / "keys", ignore=shutil.ignore_patterns("secret", "public"), dirs_exist_ok=True)
     lost = [WITNESS]
@@ -65,12 +66,14 @@ def _begin(new: Path, config: ClusterConfig, directory: Path, *, witness_only: b
         lost += principals.faculty(faculty.id), principals.program(faculty.id)
     for owner in lost:
         _allow(new / "keys", make_keys(new / "keys", owner, let_in=True))
-    shutil.copy(config_path(directory), new)  # last: with it the directory counts as made
+    shutil.copy(config_path(directory), new)  # last, because this file marks the directory as complete
 
 
 def _allow(keys: Path, public: PublicKeys) -> None:
-    """Allow a new key in place of the lost one. Programs on other machines may have the same principal, and keep their
-    keys."""
+    """Allow a new key and revoke the lost one.
+
+    Program keys are not revoked, because programs on other machines may share the principal.
+    """
     for former in allow_key(keys, public):
         if public.principal.kind != "program":
             revoke_keys(keys, public.principal, former)

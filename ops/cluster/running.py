@@ -1,6 +1,6 @@
-"""Start a cluster on this host: make its directories, start its processes, and wait until they are ready.
+"""Start a cluster on this host: create its directories, start its processes, and wait until they are ready.
 
-`aulario up` keeps it in the foreground; `aulario demo` runs its load on it.
+`aulario up` keeps the cluster in the foreground, and `aulario demo` runs a load on it.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, Supervisor,
 from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, Stopped
 
 FACULTIES = "faculties"
-"""The name of the process that all faculties share."""
+"""The name of the single process that serves all faculties in shared mode."""
 
 READY_WITHIN_S = 60.0
 INITIALISED_WITHIN_S = 30.0
 
 
 class RunningCluster(NamedTuple):
-    """`ready` is the object of the ready line, `absent` names the processes that the cluster started without."""
+    """A started cluster. `ready` is its status when it became ready; `absent` names processes that failed to start."""
 
     config: ClusterConfig
     supervisor: Supervisor
@@ -49,12 +49,13 @@ def running_cluster(
     whole: bool = True,
     shared: bool = False,
 ) -> Iterator[RunningCluster]:
-    """Run a cluster that is ready. Every process is stopped on leaving.
+    """Start a cluster and yield it once it is ready. Stop all of its processes on exit.
 
-    surroundings   what to start each process in, by its name
-    whole          if False, servers and faculties with damaged data are left out, as long as one server can serve
-    shared         all faculties run in one process
-    Raises Stopped with the sentence and exit code of the process that could not start.
+    surroundings: Returns the launch options for a process name.
+    whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
+    shared: Run all faculties in one process.
+
+    Raise `Stopped` with the error message and exit status of any process that fails to start.
     """
     directory = directory.absolute()
     run = run_directory(directory)
@@ -63,15 +64,15 @@ def running_cluster(
         lock = DirectoryLock(run)
     except LogInUse:
         raise Stopped(f"a cluster is already running in {directory}", REFUSED) from None
-    in_force = run / "cluster.toml"
+    active_config = run / "cluster.toml"
     supervisor = Supervisor(log_directory(directory), lambda pids: write_processes(directory, pids), surroundings)
     try:
-        write_whole(in_force, render(config, directory))
+        write_whole(active_config, render(config, directory))
         import_processes(config)
         _initialise(directory)
-        _refuse_revoked(config, directory)
+        _check_keys(config, directory)
         commands = {name: _command(config, name, directory, surroundings(name)) for name in process_names(config)}
-        absent = _Absent(supervisor, config, commands, whole=whole)
+        absent = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and is_on_trial(config):
             from ops.cluster.engine import SERVE, fill_stream, why_silent
 
@@ -83,12 +84,12 @@ def running_cluster(
     finally:
         with undisturbed():
             supervisor.stop()
-            in_force.unlink(missing_ok=True)
+            active_config.unlink(missing_ok=True)
             lock.release()
 
 
-class _Absent:
-    """Servers and faculties that cannot run because of their own data. The others start without them."""
+class _FailedProcesses:
+    """Track the servers and faculties that cannot start because of their own data, so that the others can start."""
 
     def __init__(
         self, supervisor: Supervisor, config: ClusterConfig, commands: Mapping[str, list[str]], *, whole: bool
@@ -102,48 +103,56 @@ class _Absent:
         self._data = {} if whole else data
 
     def may_end(self, name: str) -> bool:
-        """Whether the cluster goes on without a process that ended. Raises Stopped if no server is left."""
-        if name == FACULTIES:  # one faculty cannot run, or one process may not open enough files for all
+        """Handle a process exit and return whether startup can continue. Raise `Stopped` if no server is left."""
+        if name == FACULTIES:
+            # One faculty failed, or the shared process hit its open file limit: start each in its own process.
             members = self._supervisor.members(name)
             self._supervisor.drop(name)
             self._supervisor.start({member: self._commands[member] for member in members})
             return True
         if name not in self._data:
             return False
-        ended = self._supervisor.failure(name)
-        of_its_disk = ended.exit_code in (USAGE, UNREACHABLE) and str(self._data[name]) in str(ended)
-        if ended.exit_code != INTEGRITY and not of_its_disk:
+        failure = self._supervisor.failure(name)
+        is_disk_error = failure.exit_code in (USAGE, UNREACHABLE) and str(self._data[name]) in str(failure)
+        if failure.exit_code != INTEGRITY and not is_disk_error:
             return False
         self.names.append(name)
         if self._servers <= set(self.names):
-            raise self._refusal(self._servers)
+            raise self._error(self._servers)
         return True
 
     def refuse_without(self, in_sync: Iterable[str]) -> None:
-        """Raise Stopped if every server that may lead is absent."""
+        """Raise `Stopped` if all in-sync servers failed to start, since no other server may become primary."""
         needed = {f"server-{name}" for name in in_sync}
         if needed and needed <= set(self.names):
-            raise self._refusal(needed, "; no other server may lead, for what was confirmed last may be there alone")
+            raise self._error(needed, "; no other server can become primary, as it may lack committed events")
 
-    def _refusal(self, servers: Set[str], consequence: str = "") -> Stopped:
+    def _error(self, servers: Set[str], consequence: str = "") -> Stopped:
         failures = [self._supervisor.failure(name) for name in self.names if name in servers]
         return Stopped(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
 
-    def beside(self, why: str | None) -> str | None:
-        """`why` the cluster is not ready, and why each absent process ended."""
+    def explain(self, why: str | None) -> str | None:
+        """Append the errors of the failed processes to `why`, the reason that the cluster is not ready."""
         return why and "; ".join([why, *(str(self._supervisor.failure(name)) for name in self.names)])
 
     def without(self, observed: dict[str, Any]) -> dict[str, Any]:
-        """`observed` without the absent processes."""
+        """Return the cluster status without the processes that failed to start."""
         kinds = ("servers", "faculties")
-        return observed | {kind: [one for one in observed[kind] if label(one) not in self.names] for kind in kinds}
+        return observed | {kind: [item for item in observed[kind] if label(item) not in self.names] for kind in kinds}
 
 
 def _start(
-    supervisor: Supervisor, config: ClusterConfig, commands: dict[str, list[str]], absent: _Absent, *, shared: bool
+    supervisor: Supervisor,
+    config: ClusterConfig,
+    commands: dict[str, list[str]],
+    absent: _FailedProcesses,
+    *,
+    shared: bool,
 ) -> dict[str, Any]:
-    """Start everything. Gives the object of the ready line. The preferred server starts first: on a busy machine the
-    other one would otherwise take over before it answers."""
+    """Start all processes and return the cluster's status once it is ready.
+
+    The preferred server starts first. Otherwise, on a busy machine, another server could take over before it responds.
+    """
     first = tuple(name for name in ("witness", f"server-{config.preferred}") if name in commands)
     supervisor.start({name: commands.pop(name) for name in first})
     http = process_names(config)
@@ -151,16 +160,16 @@ def _start(
     def why_not_first() -> str | None:
         pids = supervisor.pids()
         needed = [name for name in first if name not in absent.names]
-        silent = [name for name in needed if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
-        return f"no answer from {' and '.join(silent)}" if silent else None
+        unresponsive = [name for name in needed if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
+        return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
     supervisor.await_ready(why_not_first, READY_WITHIN_S, absent.may_end)
     members: dict[str, list[str]] = {}
     faculties = [f"faculty-{faculty.id}" for faculty in config.faculties]
     if shared and len(faculties) > 1:
-        of_each = [commands.pop(name) for name in faculties]
-        kind, _, *where = of_each[0]
-        commands[FACULTIES] = [kind, *(arguments[1] for arguments in of_each), *where]
+        separate = [commands.pop(name) for name in faculties]
+        kind, _, *where = separate[0]
+        commands[FACULTIES] = [kind, *(arguments[1] for arguments in separate), *where]
         members = {FACULTIES: faculties}
     supervisor.start(commands, members)
     ready: dict[str, Any] = {}
@@ -169,51 +178,53 @@ def _start(
         ready.update(observe(config))
         absent.refuse_without(ready.get("witness", {}).get("in_sync") or ())
         others = absent.without(ready)
-        return absent.beside(not_ours(others, supervisor.pids()) or unreadiness(others))
+        return absent.explain(not_ours(others, supervisor.pids()) or unreadiness(others))
 
     supervisor.await_ready(why_not_ready, READY_WITHIN_S, absent.may_end)
     return ready
 
 
-def _refuse_revoked(config: ClusterConfig, directory: Path) -> None:
-    """A process without a valid key would keep the cluster from becoming ready."""
+def _check_keys(config: ClusterConfig, directory: Path) -> None:
+    """Raise `Stopped` if a process has no allowed key, since the cluster would never become ready."""
     from nodes.keys.cluster_keys import not_let_in
 
-    out = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
-    if out:
+    revoked = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
+    if revoked:
         raise Stopped(
-            f"no key of {', '.join(map(str, out))} is let in: `aulario keys rotate {out[0]} --dir {directory}` gives "
-            "it a new one; or take it out of aulario.toml",
+            f"no allowed key for {', '.join(map(str, revoked))}: create one with "
+            f"`aulario keys rotate {revoked[0]} --dir {directory}`, or remove the process from aulario.toml",
             REFUSED,
         )
 
 
 def process_command(config: ClusterConfig, name: str) -> list[str]:
-    """The arguments of `aulario` that run one process."""
+    """Return the `aulario` arguments that run the named process."""
     if name in {part.name for part in config.parts}:
         return [config.application, "part", name]
-    kind, _, own = name.partition("-")
-    return [kind, *([own] if own else [])]
+    kind, _, argument = name.partition("-")
+    return [kind, *([argument] if argument else [])]
 
 
 def _command(config: ClusterConfig, name: str, directory: Path, surroundings: Surroundings) -> list[str]:
-    of_its_own = surroundings.config_file
-    where = ["--dir", str(directory)] if of_its_own is None else ["--config", str(of_its_own)]
+    config_file = surroundings.config_file
+    where = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
     return [*process_command(config, name), *where]
 
 
 def _initialise(directory: Path) -> None:
-    """Make the data directories in a child process, because reading a damaged log can kill the reader. If it does, the
-    server reports the damage itself."""
-    with memory_file() as said:
-        child = spawn(["init", "--dir", str(directory), "--data-only"], said)
+    """Create the data directories in a child process, because reading a damaged log can crash the reader.
+
+    A crash is ignored here, since the server reports the damage itself.
+    """
+    with memory_file() as output:
+        child = spawn(["init", "--dir", str(directory), "--data-only"], output)
         try:
             code = child.wait(INITIALISED_WITHIN_S)
         except subprocess.TimeoutExpired:
             child.kill()
             child.wait()
-            raise Stopped(f"the data directories in {directory} could not be made in time", REFUSED) from None
-        said.seek(0)
-        lines = said.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
+            raise Stopped(f"timed out creating the data directories in {directory}", REFUSED) from None
+        output.seek(0)
+        lines = output.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
     if code > 0:
-        raise Stopped(lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init ended with exit code {code}", code)
+        raise Stopped(lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init exited with status {code}", code)

@@ -1,7 +1,7 @@
-"""Start, watch, restart and stop the processes of a cluster on this host.
+"""Start, monitor, restart and stop the processes of a cluster on this host.
 
-Each process has a process group of its own and dies with its parent. The owner of the supervisor calls `turn` and
-`restart` regularly; both return at once.
+Each child has its own process group and exits when its parent dies. The supervisor's owner must call `turn` and
+`restart` regularly; neither blocks.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, USAGE, Stopped
 RESTART_AFTER_S = 1.0
 RESTART_AFTER_MAX_S = 30.0
 SETTLED_AFTER_S = 5.0
-"""A process that ran longer than this, and longer than its last pause, is restarted after the shortest pause."""
+"""The restart backoff is reset once a process has run longer than this and longer than its last restart delay."""
 
 NOT_RESTARTED = (USAGE, INTEGRITY)
-"""Exit statuses that call for a person: a restart would end in the same way."""
+"""The exit statuses that need operator action, because a restart would fail in the same way."""
 
 STOP_WITHIN_S = 10.0
 READY_POLL_S = 0.05
@@ -39,11 +39,11 @@ ERROR_PREFIX = "Error: "
 
 
 class Surroundings(NamedTuple):
-    """How a process is started.
+    """The launch options of a process.
 
-    prefix        a command that runs the process in its place, such as `ip netns exec …`
-    environ       additional variables
-    config_file   read instead of the configuration in the cluster's directory
+    prefix: A wrapper command that executes the process, such as `ip netns exec NAME`.
+    environ: Additional environment variables.
+    config_file: A configuration file to use instead of the one in the cluster's directory.
     """
 
     prefix: Sequence[str] = ()
@@ -53,39 +53,39 @@ class Surroundings(NamedTuple):
 
 PLAIN = Surroundings()
 Surround = Callable[[str], Surroundings]
-"""Gives the surroundings of a process by its name."""
+"""Returns the launch options for a process name."""
 
 
 def plainly(_process: str) -> Surroundings:
-    """No process has special surroundings."""
+    """Return the default launch options for any process."""
     return PLAIN
 
 
-def _none_may_end(_process: str) -> bool:
+def _never(_process: str) -> bool:
     return False
 
 
 @dataclass(slots=True)
-class _Child:
+class _SupervisedProcess:
     name: str
     arguments: Sequence[str]
     process: subprocess.Popen[bytes]
     log_offset: int
     started_s: float
     pause_s: float = 0.0
-    """How long it waited before this start; once it has ended, how long it waits before the next one."""
+    """The delay before this start or, once the process has exited, before the next one."""
 
     ended_s: float | None = None
-    heard_offset: int = 0
-    """Where `_reads_on` continues in its log."""
+    read_offset: int = 0
+    """The offset in the process's log file at which `_has_progressed` resumes reading."""
 
     @property
-    def is_left_down(self) -> bool:
+    def is_fatal(self) -> bool:
         return self.process.returncode in NOT_RESTARTED
 
 
 class Supervisor:
-    """The processes of one cluster. `on_change` gets all process ids by name whenever a process has started."""
+    """Supervise the processes of one cluster. `on_change` receives all process ids by name after each start."""
 
     def __init__(
         self,
@@ -97,23 +97,25 @@ class Supervisor:
         self._log_directory = log_directory
         self._on_change = on_change
         self._surroundings = surroundings
-        self._children: dict[str, _Child] = {}
+        self._children: dict[str, _SupervisedProcess] = {}
         self._members: dict[str, Sequence[str]] = {}
-        self._beside: set[str] = set()
-        self._told: Mapping[str, int] = {}
+        self._auxiliary: set[str] = set()
+        self._published_pids: Mapping[str, int] = {}
 
     def start(
         self, commands: Mapping[str, Sequence[str]], members: Mapping[str, Sequence[str]] = MappingProxyType({})
     ) -> None:
-        """Start `aulario` with these arguments for each name. `members` lists the parts of a process that is several at
-        once; `pids` has an entry for each of them. Raises OSError."""
+        """Start an `aulario` process for each name, with the given arguments. Raise `OSError` on failure.
+
+        `members` lists the nodes served by each shared process. `pids` has an entry for each of those nodes.
+        """
         self._members |= members
         for name, arguments in commands.items():
             self._children[name] = self._spawn(name, arguments)
-        self._tell()
+        self._publish_pids()
 
     def pids(self) -> dict[str, int]:
-        """Process ids by name. A dead process keeps its last one."""
+        """Return the process ids by name. A process that has exited keeps its last id."""
         return {
             member: child.process.pid
             for name, child in self._children.items()
@@ -121,30 +123,30 @@ class Supervisor:
         }
 
     def members(self, name: str) -> Sequence[str]:
-        """The parts of a process, or its own name."""
+        """Return the nodes that a shared process serves, or just `name` for any other process."""
         return self._members.get(name, (name,))
 
     def drop(self, name: str) -> None:
-        """Forget a process that ended."""
+        """Stop tracking a process that has exited."""
         del self._children[name]
         self._members.pop(name, None)
 
     def start_beside(self, name: str, arguments: Sequence[str]) -> None:
-        """Start a process that is no part of the cluster: `is_over` ignores it."""
-        self._beside.add(name)
+        """Start an auxiliary process, which `is_over` ignores."""
+        self._auxiliary.add(name)
         self.start({name: arguments})
 
     def runs(self, name: str) -> bool:
-        """Whether a process runs now, also if `turn` has not seen its end yet."""
+        """Return whether a process is running right now, regardless of what `turn` has reported."""
         return self._children[name].process.poll() is None
 
     def is_over(self, *, restarts: bool) -> bool:
-        """Whether every process has ended, and none will be restarted."""
-        cluster = [child for child in self._children.values() if child.name not in self._beside]
-        return all(child.ended_s is not None and (child.is_left_down or not restarts) for child in cluster)
+        """Return whether all cluster processes have exited and none will be restarted."""
+        cluster = [child for child in self._children.values() if child.name not in self._auxiliary]
+        return all(child.ended_s is not None and (child.is_fatal or not restarts) for child in cluster)
 
     def turn(self) -> list[str]:
-        """Give the names of the processes that ended since the last turn."""
+        """Return the names of the processes that have exited since the last call."""
         ended = []
         for child in self._children.values():
             if child.ended_s is None and child.process.poll() is not None:
@@ -154,74 +156,75 @@ class Supervisor:
         return ended
 
     def restart(self) -> list[str]:
-        """Start each ended process again after its pause, except those with an exit status in NOT_RESTARTED.
+        """Restart each exited process whose delay has elapsed, unless its exit status is in `NOT_RESTARTED`.
 
-        Gives a sentence for each attempt that the system refused, for example because a disk is full. The next call
-        tries again."""
+        Return an error message for each attempt that failed, for example because a disk is full. The next call retries
+        it.
+        """
         now_s = time.monotonic()
-        refused = []
+        errors = []
         for child in list(self._children.values()):
-            if child.ended_s is not None and not child.is_left_down and now_s - child.ended_s >= child.pause_s:
+            if child.ended_s is not None and not child.is_fatal and now_s - child.ended_s >= child.pause_s:
                 try:
                     self._children[child.name] = self._spawn(child.name, child.arguments, child.pause_s)
                 except OSError as error:
-                    refused.append(f"{child.name} cannot be restarted: {error}")
-        if self._told != self.pids():
+                    errors.append(f"could not restart {child.name}: {error}")
+        if self._published_pids != self.pids():
             try:
-                self._tell()
+                self._publish_pids()
             except OSError as error:
-                refused.append(f"the list of processes cannot be written: {error}")
-        return refused
+                errors.append(f"could not write the process list: {error}")
+        return errors
 
     def restarts_in_s(self, name: str) -> float | None:
-        """How long `restart` waits before it starts an ended process again; None if it never does."""
+        """Return the restart delay of an exited process, or None if it will not be restarted."""
         child = self._children[name]
-        return None if child.is_left_down else child.pause_s
+        return None if child.is_fatal else child.pause_s
 
     def revive(self, name: str) -> None:
-        """Wait for the end of a process that was killed, and start it again."""
+        """Wait for a killed process to exit, then restart it."""
         child = self._children[name]
         child.process.wait(STOP_WITHIN_S)
         self._children[name] = self._spawn(name, child.arguments)
-        self._tell()
+        self._publish_pids()
 
     def kill(self, name: str) -> None:
-        """End a process with SIGKILL, and forget it."""
+        """Kill a process with SIGKILL and stop tracking it."""
         child = self._children[name]
         _signal_all([child.process], signal.SIGKILL)
         child.process.wait()
         self.drop(name)
 
     def renew(self, name: str) -> int:
-        """End a process with SIGTERM and start it again. Gives its exit code. Raises Stopped if it does not end in
-        time."""
+        """Stop a process with SIGTERM, restart it, and return its exit status. Raise `Stopped` if it does not exit."""
         child = self._children[name]
         child.process.terminate()
         try:
             code = child.process.wait(STOP_WITHIN_S)
         except subprocess.TimeoutExpired:
-            raise Stopped(f"{name} did not end within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
+            raise Stopped(f"{name} did not exit within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
         self._children[name] = self._spawn(name, child.arguments)
-        self._tell()
+        self._publish_pids()
         return code
 
     def failure(self, name: str) -> Stopped:
-        """Why a process that ended did so: its own sentence and exit code."""
+        """Return an exception with the error message and exit status of a process that has exited."""
         child = self._children[name]
         code = child.process.returncode
-        sentence = self._last_sentence(child)
+        message = self._last_error(child)
         if code < 0:
-            return Stopped(f"{name} was ended by {signal.Signals(-code).name}", UNREACHABLE)
+            return Stopped(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
         known = code if OK < code <= INTEGRITY else UNREACHABLE
-        return Stopped(f"{name}: {sentence or f'ended with exit code {code}'}", known)
+        return Stopped(f"{name}: {message or f'exited with status {code}'}", known)
 
     def await_ready(
-        self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _none_may_end
+        self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _never
     ) -> None:
-        """Wait until `unreadiness` gives None.
+        """Wait until `unreadiness` returns None.
 
-        Raises Stopped if a process ends that may not, or after the time limit. The limit starts anew while a server
-        reports how far it has read its log."""
+        Raise `Stopped` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
+        whenever a server reports progress in reading its log.
+        """
         deadline_s = time.monotonic() + time_limit_s
         while True:
             why = unreadiness()
@@ -230,16 +233,17 @@ class Supervisor:
                     raise self.failure(name)
             if why is None and not ended:
                 return
-            if any(self._reads_on(child) for child in self._children.values()):
+            if any(self._has_progressed(child) for child in self._children.values()):
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
                 raise Stopped(f"the cluster was not ready within {time_limit_s:g} s: {why}", UNREACHABLE)
             time.sleep(READY_POLL_S)
 
     def stop(self) -> None:
-        """End every process with SIGINT, or with SIGKILL after ten seconds. SIGCONT wakes those that were stopped.
+        """Stop all processes with SIGINT, and with SIGKILL after ten seconds. SIGCONT wakes any that are suspended.
 
-        At SIGTERM a server would first hand its work to another one, which ends, too."""
+        SIGTERM is not used, because it makes the primary hand over to a server that is also shutting down.
+        """
         running = [child.process for child in self._children.values() if child.process.poll() is None]
         for number in (signal.SIGINT, signal.SIGCONT):
             _signal_all(running, number)
@@ -254,45 +258,46 @@ class Supervisor:
     def _log_path(self, name: str) -> Path:
         return self._log_directory / f"{name}.log"
 
-    def _tell(self) -> None:
+    def _publish_pids(self) -> None:
         pids = self.pids()
         self._on_change(pids)
-        self._told = pids
+        self._published_pids = pids
 
-    def _spawn(self, name: str, arguments: Sequence[str], pause_s: float = 0.0) -> _Child:
+    def _spawn(self, name: str, arguments: Sequence[str], pause_s: float = 0.0) -> _SupervisedProcess:
         with self._log_path(name).open("ab") as log:
-            is_again = name in self._children  # a new version may have been installed since its first start
-            own = [*arguments, "--parent", str(os.getpid())]
-            process = spawn(own, log, self._surroundings(name), afresh=is_again)
-            return _Child(name, arguments, process, log.tell(), time.monotonic(), pause_s)
+            is_restart = name in self._children  # a new version may have been installed since the first start
+            full_arguments = [*arguments, "--parent", str(os.getpid())]
+            process = spawn(full_arguments, log, self._surroundings(name), afresh=is_restart)
+            return _SupervisedProcess(name, arguments, process, log.tell(), time.monotonic(), pause_s)
 
-    def _reads_on(self, child: _Child) -> bool:
-        """Whether it has reported progress since the last call."""
+    def _has_progressed(self, child: _SupervisedProcess) -> bool:
+        """Return whether a process has reported progress in reading its log since the last call."""
         try:
             with self._log_path(child.name).open("rb") as log:
-                log.seek(max(child.log_offset, child.heard_offset))
-                said = log.read(SENTENCE_BYTES_MAX)
-                child.heard_offset = log.tell() - len(said.rpartition(b"\n")[2])  # an incomplete line is read again
+                log.seek(max(child.log_offset, child.read_offset))
+                output = log.read(SENTENCE_BYTES_MAX)
+                child.read_offset = log.tell() - len(output.rpartition(b"\n")[2])  # reread an incomplete line
         except OSError:
-            return False  # removed, or unreadable
-        return READING.encode() in said[: said.rfind(b"\n") + 1]
+            return False  # the log file was removed or is unreadable
+        return READING.encode() in output[: output.rfind(b"\n") + 1]
 
-    def _last_sentence(self, child: _Child) -> str | None:
+    def _last_error(self, child: _SupervisedProcess) -> str | None:
         path = self._log_path(child.name)
         try:
             with path.open("rb") as log:
                 log.seek(max(child.log_offset, path.stat().st_size - SENTENCE_BYTES_MAX))
                 lines = log.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
         except OSError:
-            return None  # removed, or unreadable
-        said = [line.removeprefix(ERROR_PREFIX) for line in lines if line.startswith(ERROR_PREFIX)]
-        return said[-1] if said else None
+            return None  # the log file was removed or is unreadable
+        errors = [line.removeprefix(ERROR_PREFIX) for line in lines if line.startswith(ERROR_PREFIX)]
+        return errors[-1] if errors else None
 
 
 def pause_after(pause_s: float, lived_s: float) -> float:
-    """How long to wait before a process is started again that ran for `lived_s` after a pause of `pause_s`.
+    """Return the next restart delay for a process that ran for `lived_s` after a delay of `pause_s`.
 
-    The pause doubles with each restart, up to RESTART_AFTER_MAX_S. After a long enough run it is the shortest again."""
+    The delay doubles with each restart, up to `RESTART_AFTER_MAX_S`, and is reset after a sufficiently long run.
+    """
     if lived_s > max(SETTLED_AFTER_S, pause_s):
         return RESTART_AFTER_S
     return min(max(RESTART_AFTER_S, 2 * pause_s), RESTART_AFTER_MAX_S)
@@ -301,16 +306,17 @@ def pause_after(pause_s: float, lived_s: float) -> float:
 def spawn(
     arguments: Sequence[str], log: IO[bytes], surroundings: Surroundings = PLAIN, *, afresh: bool = False
 ) -> subprocess.Popen[bytes]:
-    """Start `aulario` with `arguments` in a process group of its own, with its output in `log`.
+    """Start `aulario` with `arguments` in a new process group, with its output redirected to `log`.
 
-    It runs this same code. AULARIO_* variables are left out: the configuration file already includes them.
+    The child runs the same installation as this process. `AULARIO_*` variables are removed, because the configuration
+    file already includes their values. The child is forked without exec where possible, unless `afresh` is set.
     """
     root = str(Path(ops.__file__).resolve().parents[1])
     environ = {key: value for key, value in os.environ.items() if not key.startswith("AULARIO_")}
     environ["PYTHONPATH"] = os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])
     environ |= surroundings.environ
     command = [*surroundings.prefix, sys.executable, "-P", "-m", "ops.cli", *arguments]
-    is_copy = not (afresh or surroundings.prefix or surroundings.environ) and can_be_copied()
+    fork_only = not (afresh or surroundings.prefix or surroundings.environ) and can_be_copied()
     return subprocess.Popen(
         command,
         stdin=subprocess.DEVNULL,
@@ -318,8 +324,8 @@ def spawn(
         stderr=log,
         env=environ,
         process_group=0,
-        preexec_fn=partial(run_as, command, arguments, environ) if is_copy else None,
-        restore_signals=not is_copy,  # Python ignores SIGPIPE, which a program that it starts may need
+        preexec_fn=partial(run_as, command, arguments, environ) if fork_only else None,
+        restore_signals=not fork_only,  # Python ignores SIGPIPE, but an executed program may rely on it
     )
 
 

@@ -1,4 +1,4 @@
-"""Which servers of a cluster are on this machine."""
+"""Determine which of a cluster's servers are on this machine."""
 
 from __future__ import annotations
 
@@ -11,29 +11,30 @@ from nodes.config.cluster import ServerConfig
 
 
 def is_here(server: ServerConfig) -> bool:
-    """Whether a server belongs on this machine: its data directory is here, or a socket can be bound to its address."""
-    return server.data.exists() or _is_own(_host(server))
+    """Return whether a server belongs on this machine: its data directory exists here, or its address is local."""
+    return server.data.exists() or _is_local(_host(server))
 
 
 def log_elsewhere(server: ServerConfig) -> str | None:
-    """The host that has a server's log, if that is not this one.
+    """Return the host of a server whose local data directory is only an unused copy, or None otherwise.
 
-    The data directory here is then an unused copy: it was made before the server first ran, and the server's address is
-    another machine's. Raises LogError, PermissionError."""
+    The directory is such a copy if the server has never run in it and the server's address belongs to another machine.
+    May raise `LogError` or `PermissionError`.
+    """
     log = LmdbLog.open(server.data, readonly=True)
     try:
         never_ran = log.head().seq == 0 and log.record(REGISTER) is None
     finally:
         log.close()
     host = _host(server)
-    return host if never_ran and not _is_own(host) else None
+    return host if never_ran and not _is_local(host) else None
 
 
 def _host(server: ServerConfig) -> str:
     return urlsplit(server.requests).hostname or ""
 
 
-def _is_own(host: str) -> bool:
+def _is_local(host: str) -> bool:
     try:
         found = socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM)
     except OSError:

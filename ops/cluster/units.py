@@ -1,4 +1,4 @@
-"""Units for systemd: `aulario init --systemd` writes one for each process that belongs on this machine."""
+"""Generate the systemd units that `aulario init --systemd` writes for the processes on this machine."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ TimeoutStartSec=infinity
 [Install]
 WantedBy=multi-user.target
 """
-"""After exit status 1, 2 or 4 a person must act."""
+"""The service unit template. Exit statuses 1, 2 and 4 need operator action, so they prevent a restart."""
 
 BACKUP: Final = """\
 [Unit]
@@ -54,14 +54,14 @@ WantedBy=timers.target
 
 
 class Unit(NamedTuple):
-    """A file of systemd."""
+    """The name and content of a systemd unit file."""
 
     name: str
     text: str
 
 
 def units(config: ClusterConfig, directory: Path) -> Iterator[Unit]:
-    """For the processes with a data directory on this machine. They run as the owner of `directory`."""
+    """Yield the units for the processes whose data is on this machine. They run as the owner of `directory`."""
     user = directory.owner()
 
     def command(*arguments: str) -> str:
@@ -88,6 +88,6 @@ def units(config: ClusterConfig, directory: Path) -> Iterator[Unit]:
 
 
 def _quoted(argument: str) -> str:
-    """An argument of `ExecStart`."""
+    """Quote an argument for `ExecStart`."""
     escaped = argument.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%").replace("$", "$$")
     return f'"{escaped}"' if escaped != argument or " " in argument else argument

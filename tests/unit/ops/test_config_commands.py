@@ -53,7 +53,7 @@ def test_init_makes_logs_and_the_first_register_and_a_second_time_changes_nothin
     for option in (("--faculties", 3), ("--base-port", 20_000), ("--pattern", "lbb")):
         refused = aulario("init", "--dir", tmp_path, *option)
         assert (refused.returncode, refused.stdout) == (2, "")
-        assert f"{tmp_path}/aulario.toml says otherwise, and init does not change it" in refused.stderr
+        assert f"{tmp_path}/aulario.toml conflicts with these options, and init does not change it" in refused.stderr
     assert identities(tmp_path) == members
     assert register_file.load(register_path(tmp_path / "witness")) == stored
     assert (tmp_path / "aulario.toml").read_text() == before
@@ -158,7 +158,7 @@ def test_validate_says_of_an_empty_file_that_it_is_empty(tmp_path: Path, text: s
     for where in (("--dir", tmp_path), ("--config", path)):
         judged = aulario("config", "validate", *where)
         assert (judged.returncode, judged.stdout) == (0, "ok: cluster aulario, 2 servers, 10 faculties\n")
-        assert judged.stderr == f"{path} is empty: the defaults hold\n"
+        assert judged.stderr == f"{path} is empty: using the defaults\n"
     path.write_text("workers = 2\n")
     assert aulario("config", "validate", "--dir", tmp_path).stderr == ""
 
@@ -288,7 +288,7 @@ def test_what_is_judged_and_shown_is_what_the_next_start_reads(tmp_path: Path) -
     other = {"AULARIO_TERM": "2031-1"}
     said = aulario("config", "validate", *cluster, environ=other)
     assert (said.returncode, said.stdout.endswith("2 servers, 1 faculty\n")) == (0, True)
-    assert "was started with another one" in said.stderr
+    assert "uses a different configuration" in said.stderr
     assert 'term = "2031-1"' in aulario("config", "show", *cluster, environ=other).stdout
     assert f'term = "{before.term}"' in aulario("config", "show", *cluster, "--running", environ=other).stdout
 

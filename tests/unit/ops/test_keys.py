@@ -66,7 +66,7 @@ def test_init_makes_everybodys_keys_and_list_shows_them(cluster: Path) -> None:
     assert all((row["allowed"], row["secret"], row["problem"]) == (True, True, None) for row in rows.values())
     assert all(Path(str(row["file"])).exists() for row in rows.values())
     table = keys(cluster, "list")
-    assert f"public files, to be carried to other hosts: {cluster}/keys/allowed" in table
+    assert f"public files to copy to other hosts: {cluster}/keys/allowed" in table
     csv = keys(cluster, "list", "-o", "csv").splitlines()
     assert csv[0] == "principal,fingerprint,created,allowed,secret,problem,file"
     assert len(csv) == 8
@@ -90,8 +90,8 @@ def test_a_key_made_on_one_host_is_let_in_on_another_and_revoked_there(cluster: 
     aulario("init", "--dir", there, "--faculties", "0")
     made, file = keys(there, "new", "operator:ana", "--no-allow").splitlines()
     fingerprint = made.split()[2].rstrip(",")
-    assert made == f"made: operator:ana {fingerprint}, which is not allowed here"
-    path = Path(file.removeprefix("public file, to be carried to other hosts: "))
+    assert made == f"created: operator:ana {fingerprint}, which is not allowed here"
+    path = Path(file.removeprefix("public file to copy to other hosts: "))
     assert path == there / f"keys/public/operator-ana.{fingerprint}.toml"
     assert (listed(there)["operator:ana"]["allowed"], listed(there)["operator:ana"]["file"]) == (False, str(path))
 
@@ -115,7 +115,7 @@ def test_rotating_says_what_is_new_and_what_to_do_elsewhere(cluster: Path, tmp_p
     old = fingerprint_of(cluster)
     made, file, ended, following, allow, revoke = keys(cluster, "rotate", "program:1/*").splitlines()
     new = fingerprint_of(cluster)
-    assert (made, ended) == (f"made: program:1/* {new}", f"revoked: program:1/* {old}")
+    assert (made, ended) == (f"created: program:1/* {new}", f"revoked: program:1/* {old}")
     assert following == "next, on every other host of this cluster, once the public file is there:"
     carried = Path(file.rpartition(" ")[2])
     for line in (allow, revoke):
@@ -132,19 +132,20 @@ def test_a_key_that_outlives_a_rotation_is_named_until_it_is_revoked(cluster: Pa
     new = fingerprint_of(cluster)
     command = f"aulario keys revoke 'program:1/*' --key {old}"
     assert said[-2:] == [
-        f"still let in: program:1/* {old}; once nobody uses it any more, on every host:",
+        f"still allowed: program:1/* {old}; once it is no longer in use, run on every host:",
         f"  {command} --dir {cluster}",
     ]
     problems = {row["fingerprint"]: row["problem"] for row in rows(cluster)}
     assert problems[new] is None
-    assert problems[old] == f"let in besides a newer key; once nobody uses it, on every host: {command}"
+    warning = "still allowed despite a newer key; once it is no longer in use, run on every host"
+    assert problems[old] == f"{warning}: {command}"
     keys(cluster, *shlex.split(command)[2:])
     assert all(row["problem"] is None for row in rows(cluster))
 
     elsewhere = new_keys(principal("program:1/*"), "2001-01-31T12:00:00Z").public
     save_allowed(cluster / "elsewhere", elsewhere)
     (path,) = (cluster / "elsewhere/allowed").iterdir()
-    assert f"still let in: program:1/* {new}" in keys(cluster, "allow", path)
+    assert f"still allowed: program:1/* {new}" in keys(cluster, "allow", path)
 
 
 def fingerprint_of(cluster: Path, owner: str = "program:1/*") -> str:
@@ -211,7 +212,7 @@ def test_a_name_that_is_none_is_wrong_usage(cluster: Path, name: str) -> None:
 @pytest.mark.parametrize("text", ["", "x", "0123456789ABCDEF", "0123456789abcdef0", "*"])
 def test_what_is_no_fingerprint_is_wrong_usage(cluster: Path, text: str) -> None:
     said = refused(cluster, 2, "revoke", "server:a", "--key", text)
-    assert said.endswith(f"{text!r} is no fingerprint, which is 16 hexadecimal digits\n")
+    assert said.endswith(f"{text!r} is not a fingerprint: expected 16 hexadecimal digits\n")
 
 
 def test_nobody_is_revoked_where_nothing_is_and_nothing_is_made(cluster: Path) -> None:
@@ -290,7 +291,7 @@ def test_a_key_of_nobody_in_the_configuration_is_made_and_that_is_said(
 ) -> None:
     made = aulario("keys", "new", principal, "--dir", cluster)
     assert made.exit_code == 0
-    assert made.stderr == (f"note: {principal} is nobody in this configuration\n" if is_nobody else "")
+    assert made.stderr == (f"note: {principal} does not appear in this configuration\n" if is_nobody else "")
 
 
 def test_no_cluster_comes_up_without_a_component_that_was_revoked(cluster: Path) -> None:
@@ -298,7 +299,7 @@ def test_no_cluster_comes_up_without_a_component_that_was_revoked(cluster: Path)
     keys(cluster, "revoke", "faculty:1")
     said = aulario("up", "--dir", cluster)
     assert (said.exit_code, said.stdout) == (1, "")
-    assert "no key of faculty:1 is let in" in said.stderr
+    assert "no allowed key for faculty:1" in said.stderr
     command = said.stderr.partition("`aulario ")[2].partition("`")[0]
     assert aulario(*shlex.split(command)).exit_code == 0
     assert aulario("keys", "list", "--dir", cluster).stdout.count("faculty:1 ") == 1

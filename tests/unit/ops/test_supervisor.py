@@ -77,7 +77,7 @@ def test_a_dead_child_stays_dead_without_restart_and_ends_the_wait_for_readiness
     supervisor = witnessed.supervisor
     supervisor.await_ready(witnessed.answers, WITHIN_S)
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-    with pytest.raises(Stopped, match="witness was ended by SIGKILL") as stopped:
+    with pytest.raises(Stopped, match="witness was killed by SIGKILL") as stopped:
         supervisor.await_ready(lambda: "never", WITHIN_S)
     assert stopped.value.exit_code == 3
     assert supervisor.turn() == []
@@ -177,12 +177,12 @@ def test_a_restart_that_the_system_refuses_is_said_and_tried_again(cluster: Path
         ended = until(supervisor.turn)
         assert ended == ["witness"]
         (refused,) = until(supervisor.restart)
-        assert refused.startswith("witness cannot be restarted: ") and "No such file" in refused
-        assert str(supervisor.failure("witness")) == "witness was ended by SIGKILL"
+        assert refused.startswith("could not restart witness: ") and "No such file" in refused
+        assert str(supervisor.failure("witness")) == "witness was killed by SIGKILL"
 
         logs.mkdir()
         (refused,) = supervisor.restart()
-        assert refused.startswith("the list of processes cannot be written: ")
+        assert refused.startswith("could not write the process list: ")
         second = supervisor.pids()["witness"]
         assert second != first
         assert listed.read_text() == repr({"witness": first})
