@@ -102,7 +102,8 @@ def test_sections_get_rooms_by_the_hour_and_a_corrected_row_replaces_its_own(
         return {one["group"]: (one["hours"], one["classrooms"]) for one in found}
 
     first = aulario(*command)
-    assert (first.returncode, "it begins before 06:00: write 13:00-22:00" in first.stdout) == (1, True), first.stdout
+    note = "the meeting starts before 06:00: write 13:00-22:00"
+    assert (first.returncode, note in first.stdout) == (1, True), first.stdout
     before = taken()
     assert list(before) == ["01"]
     path.write_text(header + rows.format("11:00", "9:00"))

@@ -293,7 +293,7 @@ def test_the_lead_is_handed_over_on_request(
     before, heir = healed.active(), healed.passive()
     taken_over = _switchovers(heir)
     result = aulario("switchover", "--dir", healed.directory)
-    assert result.stdout.startswith(f"server {heir['name']} leads now"), result.stderr
+    assert result.stdout.startswith(f"server {heir['name']} is now the primary"), result.stderr
     assert healed.active()["name"] == heir["name"]
     assert _switchovers(heir) == taken_over + 1
     healed.wait_in_sync()

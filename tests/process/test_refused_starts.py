@@ -155,7 +155,8 @@ def test_a_damaged_log(directory: Path) -> None:
     data.write_bytes(sound)
     _flip(directory / "server-b" / "data.mdb", b"Programa de pruebas")
     said = refusal(INTEGRITY, "up", "--dir", directory)
-    assert said.startswith("server-b: ") and "no other server may lead" in said, "it has what the other one lacks"
+    assert said.startswith("server-b: ")
+    assert "no other server can become primary" in said, "it has what the other one lacks"
 
 
 def _serves_without(directory: Path, process: str, advice: str) -> None:

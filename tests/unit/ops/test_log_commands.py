@@ -464,6 +464,6 @@ def test_a_run_for_a_report_makes_no_cluster_within_another(history: Path) -> No
     nested = aulario("report", history, "--run", "--table3")
     assert (nested.returncode, nested.stdout) == (1, "")
     assert nested.stderr == (
-        f"Error: {history} is a cluster's own directory: --run makes one in a directory of its own\n"
+        f"Error: {history} already contains a cluster: give --run a new directory\n"
     )
     assert sorted(history.iterdir()) == before

@@ -46,7 +46,7 @@ def test_check_names_what_is_wrong_and_the_option_that_helps(tmp_path: Path) -> 
     path.write_text(f"{ROWS}103;Aula;viele\n")
     shown = aulario("room", "check", path)
     assert shown.returncode == 1
-    assert shown.stdout.endswith("PROBLEM  line 4: seats is 'viele', it must be a number from 0 to 10000\n")
+    assert shown.stdout.endswith("PROBLEM  line 4: seats must be a number from 0 to 10000, not 'viele'\n")
     path.write_text("Sede;Edificio;Área\nNorte;A;101\n")
     refused = aulario("room", "check", path)
     assert (refused.returncode, refused.stdout) == (1, "")
@@ -58,7 +58,8 @@ def test_the_sheet_that_is_no_list_is_named_with_the_others(tmp_path: Path) -> N
     path.write_bytes(workbook([["Curso", "Color"]], [["Aula", "Cupo"], ["1", 4]], names="Cursos,Aulas"))
     assert aulario("room", "check", path, "--sheet", "Aulas").returncode == 0
     refused = aulario("room", "check", path, "--sheet", "Cursos").stderr
-    assert "sheet Cursos: line 1 is no header: Curso,Color; other sheets, for --sheet: Aulas; say what" in refused
+    error = "sheet Cursos: line 1 is not a recognized header: Curso,Color"
+    assert f"{error}; other sheets, for --sheet: Aulas; say what" in refused
 
 
 def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:

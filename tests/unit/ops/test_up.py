@@ -157,7 +157,7 @@ def test_a_list_with_a_problem_starts_nothing(tmp_path: Path) -> None:
     rooms = tmp_path / "salones.csv"
     rooms.write_text("Salón;Tipo;Cupo\n101;Aula;viele\n", encoding="utf-8")
     refused = aulario("up", "--dir", tmp_path / "c", "--rooms", rooms)
-    problem = "PROBLEM  line 2: seats is 'viele', it must be a number from 0 to 10000\n"
+    problem = "PROBLEM  line 2: seats must be a number from 0 to 10000, not 'viele'\n"
     assert (refused.returncode, refused.stdout.endswith(problem), (tmp_path / "c").exists()) == (1, True, False)
     assert refused.stderr == f"Error: {rooms}: 1 problem, and nothing was started\n"
 
@@ -198,8 +198,8 @@ def test_a_restart_that_cannot_be_written_down_ends_nothing_and_is_written_down_
         faculty = ready["faculties"][0]["pid"]
         os.kill(faculty, signal.SIGKILL)
         said = lines_up_to(process.stderr, "; trying again")
-        assert said[0] == "faculty-1 was ended by SIGKILL; restarting it in 1 s"
-        assert said[1].startswith("the list of processes cannot be written: ")
+        assert said[0] == "faculty-1 was killed by SIGKILL; restarting it in 1 s"
+        assert said[1].startswith("could not write the process list: ")
         assert read_processes(tmp_path)["faculty-1"] == faculty
 
         in_the_way.rmdir()
@@ -223,7 +223,7 @@ def test_what_says_that_a_process_was_killed_says_how_it_is_started_again(tmp_pa
                 os.kill(one["pid"], signal.SIGKILL)
                 (said,) = lines_up_to(process.stderr, "`")
                 why, _, command = said.removesuffix("`").partition("; to start it again run `")
-                assert why == f"{name} was ended by SIGKILL"
+                assert why == f"{name} was killed by SIGKILL"
                 program, *arguments = shlex.split(command)
                 assert program == "aulario"
                 started.append(
@@ -294,5 +294,5 @@ def test_demo_keeps_every_promise_through_a_killed_primary(tmp_path: Path) -> No
     assert finished.stderr.splitlines()[-1].endswith(f": aulario up --dir {tmp_path}")
 
     again = aulario("demo", "--dir", tmp_path)
-    refusal = f"{tmp_path} is a cluster's own directory: the demo makes one in a new directory"
+    refusal = f"{tmp_path} already contains a cluster: give the demo a new directory"
     assert (again.returncode, again.stderr.splitlines()[-1]) == (1, f"Error: {refusal}")
