@@ -1,13 +1,15 @@
-"""What an application gives the kernel: a deterministic state machine.
+"""The interface that an application implements for the kernel: a deterministic state machine.
 
-`decide` checks a command against the state and says which events it causes; `evolve` records an
-event and cannot refuse. The kernel calls `decide` only on the primary, `evolve` on every node, in
-the same order, with the same arguments: the state is a function of the log alone (I8).
+`decide` checks a command against the state and returns the events that it causes. `evolve` applies an event and cannot
+reject it. The kernel calls `decide` only on the primary. It calls `evolve` on every node, in the same order and with
+the same arguments, so the state is a function of the log alone (I8).
 
-    Accepted   the command causes events; the answer leaves once they are committed (R1)
-    Answered   a read: the answer depends on the state but adds nothing to it (a duplicate, a
-               conflict, an unknown transaction); it leaves once that state is committed (R1, R7)
-    Refused    nothing was done and nothing will be (a bound is met); it leaves at once
+`decide` returns one of three decisions:
+
+    Accepted   The command causes events. The reply is sent once they are committed (R1).
+    Answered   A read: the reply depends on the state but does not change it (a duplicate, a conflict, an
+               unknown transaction). It is sent once that state is committed (R1, R7).
+    Refused    The command is not executed, for example because a limit is reached. The reply is sent at once.
 """
 
 from __future__ import annotations
@@ -21,9 +23,9 @@ from es.errors import EsError
 
 
 class Event(NamedTuple):
-    """One event as an application states it; the kernel adds its place in the log.
+    """An application event, before the kernel assigns it a position in the log.
 
-    `body` is plain data (es.codec): the application's own record as a tuple.
+    `body` is the application's own record, as a tuple of plain data (see `es.codec`).
     """
 
     type: str
@@ -35,8 +37,11 @@ class Event(NamedTuple):
 
 @dataclass(slots=True, frozen=True)
 class Accepted:
-    """The command is taken: `events` go into the log, `answer` leaves when they are committed.
-    `reports` is the index of the event that the answer reports; a repetition must name the same one."""
+    """A decision to append `events` to the log and send `answer` once they are committed.
+
+    `reports` is the index in `events` of the event that the answer refers to. The answer to a retry of the command must
+    refer to the same event.
+    """
 
     events: Sequence[Event]
     answer: Any
@@ -45,7 +50,10 @@ class Accepted:
 
 @dataclass(slots=True, frozen=True)
 class Answered:
-    """A read. `seq` names the event the answer repeats, or None if it repeats none."""
+    """A decision to answer from the current state without writing any event.
+
+    `seq` is the sequence number of the earlier event whose result the answer repeats, or None.
+    """
 
     answer: Any
     seq: int | None = None
@@ -53,7 +61,7 @@ class Answered:
 
 @dataclass(slots=True, frozen=True)
 class Refused:
-    """Refused before anything was done; safe to retry anywhere."""
+    """A decision to reject a command without any effect. The client can safely retry it on any server."""
 
     answer: Any
 
@@ -62,52 +70,66 @@ Decision = Accepted | Answered | Refused
 
 
 class Machine(Protocol):
-    """A deterministic state machine with its state. One instance is one state; `fresh` gives an empty one."""
+    """A deterministic state machine. Each instance holds one state; `fresh` returns an empty one."""
 
     name: str
-    """The `application` of its entries: short, stable, unique in a cluster."""
+    """The `application` field of this machine's log entries. It must be short, stable and unique in a cluster."""
 
     layout: int
-    """The number of the form that `to_plain` has. Raise it with every change of that form, or of what `evolve` makes of
-    older events: snapshots with another number are not used."""
+    """The version of the format that `to_plain` returns.
+
+    Increase it whenever that format changes, or `evolve` treats existing events differently. Snapshots with a different
+    version are ignored.
+    """
 
     def fresh(self) -> Machine:
-        """An empty machine of the same kind and configuration."""
+        """Return an empty machine of the same type and configuration."""
         ...
 
     def decide(self, command: Any, now_us: int) -> Decision:
-        """Check `command` at the log's time `now_us`. Changes nothing. The kernel evolves the events
-        it returns at once, so that the next command is decided on top of them."""
+        """Decide `command` at log time `now_us`, without changing the state.
+
+        The kernel applies the returned events immediately, before they commit, so the next decision sees their effect.
+        """
         ...
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
-        """Record one event. Raises UnknownEvent for a type or version it does not know (the node
-        halts rather than skip it); anything else it raises is a broken invariant and halts too."""
+        """Apply one event to the state.
+
+        Raise UnknownEvent for an unknown type or version; the node then halts rather than skip the event. Any other
+        exception is treated as a broken invariant and also stops the node.
+        """
         ...
 
     def next_deadline(self) -> int | None:
-        """Log time (µs) at which `due` first has something, or None."""
+        """Return the earliest log time (µs) at which `due` will return an event, or None."""
         ...
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
-        """Events that time alone causes at `now_us` (expiries), oldest deadline first. Changes nothing."""
+        """Return up to `events_max` timer events, such as expiries, that are due at `now_us`.
+
+        Events are ordered by deadline, earliest first. This method must not change the state.
+        """
         ...
 
     def extend(self, by_us: int) -> None:
-        """The servers were away for `by_us` (R13): move every deadline that far."""
+        """Postpone every deadline by `by_us`, to compensate for a server outage (R13)."""
         ...
 
     def to_plain(self) -> Plain:
-        """The whole state as plain data, equal for equal histories. Snapshots keep it, and nodes are compared by it."""
+        """Return the whole state as plain data, for snapshots and for comparing nodes.
+
+        Equal event histories must produce equal results.
+        """
         ...
 
     def restore(self, plain: Any) -> None:
-        """Take over the state that `to_plain` gave. This machine is fresh."""
+        """Load a state returned by `to_plain`. This is called only on an empty machine."""
         ...
 
 
 class UnknownEvent(EsError):
-    """The log holds an event this program does not know. The node must halt, not skip it."""
+    """The log contains an event that this software version does not know. The node must halt, not skip it."""
 
     code = "UNKNOWN_EVENT"
 

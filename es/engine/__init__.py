@@ -1,1 +1,1 @@
-"""The replicated log if an engine, such as NATS JetStream, holds it for the servers."""
+"""Replication through an external engine, such as NATS JetStream, that stores the log for all servers."""

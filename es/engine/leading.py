@@ -1,4 +1,4 @@
-"""The primary's part if an engine holds the log."""
+"""The primary role when an external engine stores the log."""
 
 from __future__ import annotations
 
@@ -13,8 +13,11 @@ from es.replication.messages import ENGINE
 
 
 class EngineLeading(Leading):
-    """A batch commits once this server's disk and the engine have it. The engine has it on `engine_copies` disks then.
-    The first batch of the epoch claims the lead. Until it has committed, other servers may claim the same epoch."""
+    """A primary that commits a batch once both its own disk and the engine have stored it.
+
+    The engine stores each batch on `engine_copies` disks. The first batch of an epoch is the server's claim to be
+    primary. Until that batch commits, other servers may claim the same epoch.
+    """
 
     def __init__(
         self, engine_copies: int, node: DataNode, now: Instant, cause: str, silence_us: int, promote_began_us: int
@@ -23,8 +26,12 @@ class EngineLeading(Leading):
         super().__init__(node, now, cause, silence_us, promote_began_us)
 
     def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
-        """See Leading. An answer that needs no event of its own waits until an event after the question has committed:
-        another server may lead by now."""
+        """Submit a request, as `Leading.submit` does.
+
+        There is no lease, and another server may have become primary. A read is therefore answered only after a batch
+        that was sealed after the request has committed. If the open batch is empty, a ReadConfirmed event is added for
+        this purpose.
+        """
         reads = len(self.reads)
         refusal = super().submit(waiter, application, command, now)
         batch = self.open_batch
@@ -34,25 +41,25 @@ class EngineLeading(Leading):
         return refusal
 
     def may_read(self, now_us: int) -> bool:
-        """Each answer has waited for the event that `submit` names."""
+        """Return whether the role's first batch has committed. No lease is needed; see `submit`."""
         return self.opened
 
     def copies_of(self, seq: int) -> int:
-        """See Leading."""
+        """Return the number of disks known to store event `seq`: this server's and the engine's."""
         engine = self.peers.get(ENGINE)
         return 1 + (self._engine_copies if engine is not None and engine.durable_seq >= seq else 0)
 
     def _emit_beacon(self, now: Instant) -> None:
-        """A server that only claims the lead sends no beacons."""
+        """Send a beacon, but only once this server's claim to the epoch has committed."""
         if self.opened:
             super()._emit_beacon(now)
         else:
             self._next_beacon_us = now.boot_us + self.node.timing.beacon_us
 
     def _change_in_sync(self, now_us: int) -> None:
-        """The engine always stays in sync: no server replaces it."""
+        """Do nothing: the engine is always the only other in-sync member."""
 
     def _seek_heir(self, now: Instant) -> None:
-        """Any server can lead next: the engine gives it what it lacks."""
+        """Allow the handover once idle. Any server can take over, as it reads missing events from the engine."""
         if self.leaves and self._is_quiet:
             self.heir = ENGINE.node

@@ -1,5 +1,8 @@
-"""The part of a server that does not lead, if an engine holds the log. It reads what is new, notices that no server
-leads, and puts back what the engine has forgotten."""
+"""The backup role when an external engine stores the log.
+
+A backup reads new batches from the engine, detects that there is no primary, and restores committed batches that the
+engine has lost.
+"""
 
 from __future__ import annotations
 
@@ -13,23 +16,29 @@ from es.replication.messages import ENGINE, Ack, Batches, Beacon, Fetch, Frame
 
 
 class Reading(Following):
-    """All events that the engine has are committed, so this asks for those after the commit point. The engine answers
-    every question, though perhaps late."""
+    """A backup that fetches batches from the engine instead of from the primary.
+
+    Every event in the engine is committed, so each fetch starts at the local commit point. Every fetch is eventually
+    answered, so none is retried.
+    """
 
     def __init__(self, node: DataNode, now_us: int) -> None:
         super().__init__(node, now_us)
-        self._tell_us = now_us
+        self._next_broadcast_us = now_us
 
     def tick(self, now_us: int) -> None:
-        """Ask for events if some are missing, or if no beacon comes. If none comes, also tell other servers how much
-        is committed here: the engine may have forgotten it, and no server may lead without it."""
+        """Fetch from the engine if this server is behind or beacons have stopped.
+
+        While there are no beacons, also broadcast the local commit point. The engine may have lost committed events,
+        and no server may become primary without them.
+        """
         node = self.node
         is_behind = self.matched is None or self.primary_head_seq > node.commit_seq
         is_silent = self.silent_us(now_us) >= 2 * node.timing.beacon_us
         if (is_behind or is_silent) and self._fetch_us is None and self._has_room:
             self._fetch(node.chain.head, now_us)
-        if is_silent and now_us >= self._tell_us:
-            self._tell_us = now_us + node.timing.beacon_us
+        if is_silent and now_us >= self._next_broadcast_us:
+            self._next_broadcast_us = now_us + node.timing.beacon_us
             end = node.chain.end_at_or_below(node.commit_seq)
             node.tell(ENGINE.node, Ack(node.cluster_id, node.epoch, node.me, end.seq, end.hash))
         if node.lagging:
@@ -37,26 +46,31 @@ class Reading(Following):
         node.save_commit_if_idle(now_us)
 
     def lacks_primary(self, now_us: int, patience_us: int) -> bool:
-        """Whether the primary has left, or has been silent for `patience_us`. Call this after an answer of the engine:
-        without one it cannot be known."""
+        """Return whether the primary has stepped down or has been silent for `patience_us`.
+
+        Call this after a reply from the engine. While a fetch is outstanding the answer is unknown, and False is
+        returned.
+        """
         return self._fetch_us is None and (self.is_left or self.silent_us(now_us) >= patience_us)
 
     def unanswered_us(self, now_us: int) -> int:
-        """For how long the engine has owed an answer."""
+        """Return how long the outstanding fetch has waited for the engine, or 0 if there is none."""
         return 0 if self._fetch_us is None else now_us - self._fetch_us
 
     def on_beacon(self, beacon: Beacon, now_us: int) -> None:
-        """Note that the primary lives, and how much it has committed."""
+        """Record that the primary is alive, along with its commit point and log time."""
         node = self.node
         self.heard_us = now_us
         self.primary_head_seq = beacon.commit_seq
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
         self._pass_log_time(beacon)
-        self._note_level(now_us)
+        self._note_caught_up(now_us)
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
-        """Take the batches that follow. `after_seq` is where the engine's log has the last end of a batch up to the
-        event that was asked for."""
+        """Store the batches that the engine returned for a fetch.
+
+        `answer.after_seq` is the last batch boundary in the engine's log at or before the requested event.
+        """
         node = self.node
         if self._fetch_us is None:
             node.ignore("fetched batches do not fit")
@@ -70,17 +84,20 @@ class Reading(Following):
         epoch = node.chain.head.epoch
         super().on_batches(answer, now_us)
         if node.chain.head.epoch != epoch:
-            node.last_ts_us = node.chain.head.ts_us  # the clock of a deposed primary ran on alone
-        self._note_level(now_us)
+            node.last_ts_us = node.chain.head.ts_us  # discard log time taken from the deposed primary's beacons
+        self._note_caught_up(now_us)
         if answer.commit_seq == answer.head_seq < node.commit_seq:
             self._put_back(answer.commit_seq)
 
-    def _note_level(self, now_us: int) -> None:
+    def _note_caught_up(self, now_us: int) -> None:
         if self.primary_head_seq <= self.node.commit_seq:
             self.level_us = now_us
 
     def _put_back(self, end_seq: int) -> None:
-        """Append what is committed here and missing at the end of the engine's log. Other servers may do the same."""
+        """Re-append the committed batches after `end_seq`, which the engine has lost.
+
+        Other servers may do the same concurrently.
+        """
         node = self.node
         for count, batch in enumerate(node.chain.after(end_seq)):
             if count == TAIL_BATCHES_MAX or batch.last_seq > node.commit_seq:
@@ -93,8 +110,8 @@ class Reading(Following):
         node.tell(ENGINE.node, Fetch(node.cluster_id, node.epoch, node.me, self._asked.seq, self._asked.hash))
 
     def _acknowledge(self) -> None:
-        """No commit waits for this server's copy."""
+        """Do nothing: commits do not wait for a backup's copy."""
 
     def _decoded(self, data: bytes) -> Batch:
-        """A batch of any epoch: this server may learn of an epoch only by its first batch."""
+        """Decode a batch of any epoch, since this server may first learn of an epoch from its batches."""
         return decode_batch(data)

@@ -1,17 +1,22 @@
-"""A server whose log is held by an engine, such as a stream of NATS JetStream. No witness is needed: after each batch
-the engine takes one next batch, and refuses all others. The server whose batch begins an epoch leads in that epoch.
+"""A server whose log is stored by an external engine, such as a NATS JetStream stream.
 
-The engine is a peer, ENGINE, with the same messages as servers. It handles them one after the other:
+No witness is needed, because appends are conditional: the engine accepts exactly one successor to each batch and
+rejects all others. The server whose batch starts an epoch is the primary of that epoch.
 
-    Publish(Frame)        append this batch         → Ack: it is in the log. Outdated: another batch has its place, or
-                                                      the one before it is missing. Then all frames are dropped up to
-                                                      the next Fetch
-    Tell(ENGINE, Fetch)   read on after this event  → Batches: what follows the last batch end that is there up to it
-    Tell(ENGINE, other)   pass this on to all other servers
-    Emit(Beacon)          likewise
+The replica treats the engine as a peer named ENGINE that uses the same messages as a server. The engine handles these
+effects in order:
 
-A batch commits when this server's disk and the engine have it. A batch that the engine never took is cut off once
-another one has its place, or when this server claims the next epoch. No client was told of it.
+    Publish(Frame)        Append the batch. The reply is Ack if the batch is now in the log, or Outdated if another
+                          batch has its position or its predecessor is missing. After Outdated, all frames are
+                          dropped until the next Fetch.
+    Tell(ENGINE, Fetch)   Read after an event. The reply is Batches, starting from the engine's last batch boundary
+                          at or before that event.
+    Tell(ENGINE, other)   Broadcast the message to all other servers.
+    Emit(Beacon)          Broadcast the beacon to all other servers.
+
+A batch commits when both this server's disk and the engine have stored it. A batch that the engine never accepted is
+truncated when another batch takes its position, or when this server claims the next epoch. No client has received a
+result from such a batch.
 """
 
 from __future__ import annotations
@@ -31,18 +36,22 @@ from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Messa
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 
-UNCONFIRMED: Final = "requests wait for the engine, which confirms nothing: {trouble}"
-UNANSWERED: Final = "no server may lead until the engine answers: {trouble}"
-EMPTY: Final = "the engine's log is empty: `aulario engine fill` begins it, or puts back what the servers hold"
+UNCONFIRMED: Final = "requests are waiting for the engine, which is not acknowledging writes: {trouble}"
+UNANSWERED: Final = "no server can become primary until the engine responds: {trouble}"
+EMPTY: Final = "the engine's log is empty: run `aulario engine fill` to initialize it or restore it from the servers"
 FORGOTTEN: Final = (
-    "the engine's log ends at event {here}, and another server has confirmed events up to {there}: it puts them back "
-    "once it runs and reaches the engine"
+    "the engine's log ends at event {here}, but another server has committed events up to {there}: "
+    "that server will restore them once it is running and can reach the engine"
 )
 
 
 class EngineReplica(Replica):
-    """See the module. If several servers notice that none leads, the one with the lowest `rank` acts first. What the
-    engine confirms is on `copies` disks. `trouble` says why the engine does not answer, as far as the shell knows."""
+    """A replica that uses an engine, instead of a witness and backups, for commits and failover.
+
+    If several servers detect that there is no primary, the one with the lowest `rank` tries to take over first.
+    `copies` is the number of disks on which the engine stores an acknowledged batch. The shell sets `trouble` to the
+    reason why the engine is not responding, or to None.
+    """
 
     _follows_by = Reading
     following: Reading | None
@@ -63,27 +72,32 @@ class EngineReplica(Replica):
         self.node.register = None  # it may come from a witness, or from a claim that failed
         self.trouble: str | None = None
         self._confirmed_seq = 1
-        """The last event that another server has confirmed, as far as known. It is at least 1, so that no server begins
-        with an empty log: the events may have been lost."""
+        """The highest commit point reported by another server.
+
+        It is at least 1, so that no server becomes primary with an empty log, whose events may have been lost.
+        """
         self._patience_us = timing.grace_us + 2 * rank * timing.beacon_us
 
     @property
     def has_engine(self) -> bool:
-        """See Replica."""
+        """Whether the engine is responding."""
         return self.trouble is None
 
     def is_in_sync(self, now: Instant) -> bool:
-        """See Replica. A server reads what it lacks before it leads, so it may be a little behind."""
+        """Return whether this server is current enough to take over.
+
+        It may lag by less than `grace`, because it reads missing events from the engine before it becomes primary.
+        """
         node = self.node
         return node.register is not None and not node.lagging and self.lag_us(now) < node.timing.grace_us
 
     def waits_for(self, now: Instant) -> str | None:
-        """See Replica."""
+        """Return a sentence that explains why this server cannot make progress, or None if it can."""
         grace_us, following = self.node.timing.grace_us, self.following
-        trouble = self.trouble or "it does not say why"
+        trouble = self.trouble or "cause unknown"
         if following is None:
-            is_held_up = self.speaks(now) and self.uncommitted_us(now) >= grace_us
-            return UNCONFIRMED.format(trouble=trouble) if is_held_up else None
+            is_blocked = self.speaks(now) and self.uncommitted_us(now) >= grace_us
+            return UNCONFIRMED.format(trouble=trouble) if is_blocked else None
         if following.silent_us(now.boot_us) < grace_us:
             return None
         if following.unanswered_us(now.boot_us) >= grace_us:
@@ -92,7 +106,7 @@ class EngineReplica(Replica):
             return EMPTY
         if self.node.commit_seq < self._confirmed_seq:
             return FORGOTTEN.format(here=self.node.commit_seq, there=self._confirmed_seq)
-        return "no server leads yet"
+        return "no server has become primary yet"
 
     # -- messages
 
@@ -115,7 +129,10 @@ class EngineReplica(Replica):
                 node.ignore("not for a data node")
 
     def _on_beacon(self, beacon: Beacon, sender: str, now: Instant) -> None:
-        """Only a server that leads sends beacons. If this one has claimed the same epoch, its claim has failed."""
+        """Follow the beacon's sender, unless its epoch is stale.
+
+        Only an established primary sends beacons. If this server has claimed the same epoch, its claim has failed.
+        """
         node, register = self.node, beacon.register
         if register.epoch < max(node.epoch, node.chain.head.epoch):
             node.ignore("stale epoch")
@@ -136,14 +153,14 @@ class EngineReplica(Replica):
         except RemoteProtocolError as error:
             self._halt("HISTORY_DIVERGED", f"after event {node.commit_seq} the engine's log is none: {error}")
             return
-        is_free = following.lacks_primary(now.boot_us, self._patience_us) and not self._awaits_heir(now)
-        if is_free and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
+        is_vacant = following.lacks_primary(now.boot_us, self._patience_us) and not self._awaits_heir(now)
+        if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
             self._claim_next(following, now)
 
-    # -- who leads
+    # -- failover and handover
 
     def _claim_next(self, following: Reading, now: Instant) -> None:
-        """Begin the next epoch."""
+        """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
         if following.primary is None:
             self._cause = "start"
@@ -160,29 +177,29 @@ class EngineReplica(Replica):
         self._open(now)
 
     def _adopt(self, register: Register, now: Instant) -> None:
-        """Replace the register even by one of the same epoch: the earlier one may come from a claim that failed."""
+        """Adopt `register`, even if the current one has the same epoch: that one may be from a failed claim."""
         self.node.register = None
         self.node.adopt(register, now.boot_us)
 
     def _follow(self, now: Instant) -> None:
-        """Another server leads, or may."""
+        """Become a backup, because another server is or may be primary."""
         self._move("another epoch began")
         self.leading = None
         self.node.drop_speculation()
         self.following = Reading(self.node, now.boot_us)
 
     def _hand_over(self, now: Instant) -> None:
-        """Stop leading once nothing is under way. Go on if that takes too long."""
+        """Step down once no request is in flight, or cancel the handover if that takes too long."""
         leading = self.leading
         if leading is not None and leading.heir is not None:
             self._step_down(leading.heir, now)
         elif leading is not None and leading.leaves and now.boot_us >= self._stays_at_us:
             leading.stay()
 
-    # -- there is no witness
+    # -- witness steps, which do not apply
 
     def _beat(self, now: Instant) -> None:
-        """Send no heartbeats: they are for the witness."""
+        """Do nothing: there is no witness to send heartbeats to."""
 
     def _seek(self, now: Instant) -> None:
-        """Do nothing here: only an answer of the engine shows that no server leads."""
+        """Do nothing: takeover starts in `_on_batches`, since only the engine can show that there is no primary."""

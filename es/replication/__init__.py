@@ -1,1 +1,4 @@
-"""Replication and failover: pure state machines (a replica, a witness) and what they say to each other."""
+"""Replication and failover: the replica and the witness as pure state machines, and the messages between them.
+
+Start with `es.replication.replica`. The rules (R1-R17) and invariants (I1-I9) cited here are in docs/replication.md.
+"""

@@ -1,4 +1,4 @@
-"""A node's chain of batches: what the log holds durably, and the recent end of it in memory."""
+"""A node's hash chain of batches: the durable log plus its most recent batches in memory."""
 
 from __future__ import annotations
 
@@ -12,10 +12,13 @@ from es.log.chain import head_of
 
 
 class Chain:
-    """`head` includes batches that are still being written; `durable` does not (its owner moves it).
+    """One view of the batches on disk and those that are still being written.
 
-    `recent` holds the batches after min(durable, committed), so that neither repair nor folding has to
-    wait for the disk. The caller of `append` bounds its length (TAIL_BATCHES_MAX).
+    `head` is the end of the chain, including unfinished writes. `durable` is the end of the fsynced part; the owner
+    advances it.
+
+    `recent` caches the batches after min(durable, committed), so that repairing a backup and applying events need not
+    wait for the disk. The caller of `append` must limit its length (TAIL_BATCHES_MAX).
     """
 
     def __init__(self, log: EventLog) -> None:
@@ -25,15 +28,18 @@ class Chain:
         self._ends: dict[int, Batch] = {}
 
     def append(self, batch: Batch) -> None:
-        """Extend the chain in memory. The caller asks for the write, before which the log checks the link."""
+        """Append a batch in memory. The caller requests the write, and the log checks the hash link before writing."""
         self.recent.append(batch)
         self._ends[batch.last_seq] = batch
         self.head = head_of(batch)
 
     def truncate_after(self, seq: int) -> None:
-        """Forget everything after the batch that ends at `seq` (R8). The caller asks for the write."""
+        """Discard the batches after event `seq` in memory (R8). The caller requests the matching write.
+
+        `seq` must be the end of a batch.
+        """
         hash_ = self.hash_at(seq)
-        assert hash_ is not None, "a chain is cut between batches"
+        assert hash_ is not None, "a chain can only be truncated between batches"
         while self.recent and self.recent[-1].last_seq > seq:
             del self._ends[self.recent.pop().last_seq]
         before = self._batch_ending_at(seq)
@@ -42,14 +48,14 @@ class Chain:
             self.durable = self.head
 
     def release(self, committed_seq: int) -> None:
-        """Let go of batches that are durable and committed."""
+        """Evict batches that are both durable and committed from memory."""
         floor = min(self.durable.seq, committed_seq)
         recent = self.recent
         while recent and recent[0].last_seq <= floor:
             del self._ends[recent.popleft().last_seq]
 
     def hash_at(self, seq: int) -> bytes | None:
-        """Hash of the batch that ends exactly at `seq`; None if none does (0 is the beginning)."""
+        """Return the hash of the batch that ends exactly at `seq`, or None. For 0, return the genesis hash."""
         if seq == self.head.seq:
             return self.head.hash
         if seq == 0:
@@ -58,7 +64,7 @@ class Chain:
         return None if batch is None else batch.hash
 
     def end_at_or_below(self, seq: int) -> Head:
-        """The nearest batch end at or below `seq`."""
+        """Return the last batch boundary at or before event `seq`."""
         if seq >= self.head.seq:
             return self.head
         batch = self.batch_at(seq) if seq > 0 else None
@@ -67,20 +73,20 @@ class Chain:
         return EMPTY if batch is None else head_of(batch)
 
     def batch_at(self, seq: int) -> Batch | None:
-        """The batch that holds `seq`, durable or not."""
+        """Return the batch that contains event `seq`, whether durable or not, or None."""
         if self._in_memory(seq):
             return next((batch for batch in reversed(self.recent) if batch.first_seq <= seq <= batch.last_seq), None)
         return self.log.batch_at(seq)
 
     def stamp_at(self, seq: int) -> Stamp | None:
-        """What a receipt says of the batch that holds `seq`, which has committed."""
+        """Return the stamp (the summary used in receipts) of the committed batch that contains event `seq`."""
         if self._in_memory(seq):
             batch = self.batch_at(seq)
             return None if batch is None else batch.stamp
         return self.log.stamp_at(seq)
 
     def after(self, seq: int) -> Iterator[Batch]:
-        """Batches after `seq` in order; the log's part is read in steps of its own."""
+        """Yield the batches after event `seq` in order, first from the log and then from memory."""
         if not self.recent or seq + 1 < self.recent[0].first_seq:
             until = self.recent[0].first_seq if self.recent else self.head.seq + 1
             for batch in self.log.batches(seq + 1):
@@ -90,7 +96,10 @@ class Chain:
         yield from [batch for batch in self.recent if batch.first_seq > seq]
 
     def slice_after(self, seq: int) -> tuple[bytes, ...]:
-        """What answers a FETCH: bytes of the batches after `seq`, within the bounds, at least one if any."""
+        """Return the encoded batches after event `seq` for a reply to Fetch.
+
+        The result is limited by FETCH_BATCHES_MAX and FETCH_BYTES_MAX, but includes at least one batch if any exists.
+        """
         found: list[bytes] = []
         size = 0
         for batch in self.after(seq):
@@ -107,5 +116,5 @@ class Chain:
         return batch if batch is not None and batch.last_seq == seq else None
 
     def _in_memory(self, seq: int) -> bool:
-        """True where the log must not be asked: it still holds what was cut off until the cut is written."""
+        """Return whether `seq` must be looked up in memory: the log may still hold batches that were truncated."""
         return seq > self.head.seq or (bool(self.recent) and seq >= self.recent[0].first_seq)

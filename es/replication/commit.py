@@ -1,4 +1,4 @@
-"""R1 as a pure function: how far is the log committed?"""
+"""The commit rule (R1) as pure functions."""
 
 from __future__ import annotations
 
@@ -8,15 +8,20 @@ from es.replication.messages import Member
 
 
 def commit_point(me: Member, durable_seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
-    """Highest sequence number that this primary has fsynced and that every required member has
-    acknowledged in this epoch (R1). `required` is in_sync ∪ pending; an absent member counts as 0."""
+    """Return the highest sequence number that the primary has fsynced and all required members have acknowledged.
+
+    `required` is the in-sync members plus the pending one. `acked` holds the acknowledgements of this epoch (R1); a
+    member that is missing from it counts as 0.
+    """
     return min([durable_seq, *(acked.get(member, 0) for member in required if member != me)])
 
 
 def copies(me: Member, seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
-    """How many nodes hold `seq` durably, this one included. Only `required` members count: the disk of any other may
-    have been replaced since it acknowledged. A node that is required as two members has had its disk replaced, and
-    counts once both have acknowledged."""
+    """Return the number of nodes that store event `seq` durably, including this one.
+
+    Only `required` members count, because any other member's disk may have been replaced since it acknowledged. A node
+    that appears as two members has had its disk replaced, and counts only once both have acknowledged.
+    """
     others = {member: acked.get(member, 0) >= seq for member in required if member != me}
     lacking = {member.node for member, holds in others.items() if not holds}
     return 1 + len({member.node for member in others} - lacking)

@@ -1,4 +1,4 @@
-"""What a data node is, whatever its role: its chain, its state, its register, and the effects it asks for."""
+"""The role-independent state of a data node: its log, application state, register and pending effects."""
 
 from __future__ import annotations
 
@@ -31,18 +31,22 @@ NodeWhy: TypeAlias = Literal[
     "stale epoch", "stash full", "tail full", "too many members",
 ]  # fmt: skip
 NODE_WHYS: tuple[NodeWhy, ...] = get_args(NodeWhy)
-"""Every reason for which a data node drops a message."""
+"""All reasons for which a data node ignores a message. They are used as metric labels."""
 
 
 class DataNode:
-    """Shared by both roles; a role object is thrown away with its role, this stays.
+    """The state of a server that outlives role changes, shared by `Leading` and `Following`.
 
-    `register` is the newest configuration this node knows, `promised` the highest epoch it will follow
-    (never below the register's). `commit_seq` never falls; what is folded beyond it is speculative. `last_ts_us` is the
-    log's time as far as it is known here: of the head, or what the primary has said since (R13).
-    `witness_said_us` is when, by its own clock, the witness said the newest that this life has heard of it.
-    `has_left`: this process is about to end and tells other nodes nothing more (R12).
-    `begin` gives the state from which the log is folded, such as that of a snapshot; by default the one before event 1.
+    `begin` returns the state to which the log is applied, such as a snapshot. The default is the empty state.
+
+    Attributes:
+        register: The newest cluster configuration (epoch, primary, in-sync members) known to this node.
+        promised: The lowest epoch that this node will follow. It is never below the register's epoch.
+        commit_seq: The commit point, which never decreases. Events applied beyond it are speculative.
+        life: A unique id for this run of the process.
+        last_ts_us: The latest known log time, from the last batch or a later beacon of the primary (R13).
+        witness_said_us: The witness's timestamp on the latest reply that this process has received from it.
+        has_left: Whether this process is shutting down and has stopped sending to other data nodes (R12).
     """
 
     def __init__(
@@ -62,7 +66,7 @@ class DataNode:
         self._begin = begin or partial(Fold, machines)
         self.fold = self._begin()
         self.commit_seq = log.commit_seq()
-        self.fed_seq = self.commit_seq  # what had committed before this process began is no news to a read model
+        self.fed_seq = self.commit_seq  # read models are fed only batches that commit after startup
         stored = log.record(REGISTER)
         self.register: Register | None = unpack_register(stored) if stored is not None else None
         promised = log.record(PROMISED)
@@ -80,31 +84,31 @@ class DataNode:
         self._serial = 0
         self._register_serial = 0
         self._persisting: deque[tuple[int, int, Head]] = deque()
-        self._asked_us = 0
+        self._last_write_us = 0
         self._stored_commit = self.commit_seq
 
     @property
     def epoch(self) -> int:
-        """Epoch of the newest register this node knows; 0 if it knows none."""
+        """The epoch of the newest known register, or 0 if there is none."""
         return self.register.epoch if self.register is not None else 0
 
     def swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
-        """Ask the witness to replace the register we know."""
-        assert self.witness_said_us is not None, "who asks for a swap has heard what it replaces"
+        """Send the witness a compare-and-swap request to replace the current register."""
+        assert self.witness_said_us is not None, "a swap requires an earlier reply from the witness"
         said_us = self.witness_said_us
         self.tell_witness(CompareAndSwap(self.cluster_id, self.epoch, self.me, primary, in_sync, self.life, said_us))
 
     def tell(self, node: str, message: Message) -> None:
-        """Send to a node's back channel."""
+        """Send a message to another data node, unless this node has announced its shutdown."""
         if not self.has_left:
             self.out.append(Tell(node, message))
 
     def tell_witness(self, message: Message) -> None:
-        """Send to the witness."""
+        """Send a message to the witness."""
         self.out.append(Tell(WITNESS, message))
 
     def ignore(self, why: NodeWhy) -> None:
-        """Drop a message by name, and count it."""
+        """Count an ignored message under the reason `why`."""
         self.ignored[why] += 1
 
     # -- durability
@@ -116,26 +120,26 @@ class DataNode:
         truncate_after: int | None = None,
         records: Sequence[tuple[str, bytes]] = (),
     ) -> int:
-        """Ask for a durable write; gives its serial, which comes back through `persisted`."""
+        """Request a durable write and return its serial number, which is later passed to `persisted`."""
         self._serial += 1
         self._persisting.append((self._serial, now_us, self.chain.head))
-        self._asked_us = now_us
+        self._last_write_us = now_us
         self._stored_commit = self.commit_seq
         write = Write(tuple(batches), truncate_after, min(self.commit_seq, self.chain.head.seq), tuple(records))
         self.out.append(Persist(self._serial, write))
         return self._serial
 
     def persisted(self, serial: int) -> None:
-        """Every write up to `serial` is durable."""
+        """Record that all writes up to `serial` are durable."""
         while self._persisting and self._persisting[0][0] <= serial:
             self.chain.durable = self._persisting.popleft()[2]
 
     def is_durable(self, serial: int) -> bool:
-        """Whether the write of that serial is."""
+        """Return whether the write with this serial number is durable."""
         return not self._persisting or self._persisting[0][0] > serial
 
     def truncate_after(self, seq: int) -> None:
-        """Cut the chain (R8). Writes still under way that went further now count up to the cut."""
+        """Truncate the chain after event `seq` (R8). Writes in progress then count as durable only up to `seq`."""
         self.chain.truncate_after(seq)
         cut = self.chain.head
         self.last_ts_us = cut.ts_us
@@ -143,30 +147,33 @@ class DataNode:
 
     @property
     def writing(self) -> bool:
-        """True while a write is under way."""
+        """Whether a write is in progress."""
         return bool(self._persisting)
 
     def stalled(self, now_us: int) -> bool:
-        """R9: a write has been under way for longer than `stall`; this node must seem dead."""
+        """Return whether a write has taken longer than `stall`. The node must then appear dead to its peers (R9)."""
         return bool(self._persisting) and now_us - self._persisting[0][1] > self.timing.stall_us
 
     def save_commit(self, now_us: int) -> None:
-        """Make the commit point durable if it has moved."""
+        """Persist the commit point if it has advanced since the last write."""
         if self._stored_commit < self.commit_seq:
             self.persist(now_us)
 
     def save_commit_if_idle(self, now_us: int) -> None:
-        """Likewise, once the disk has been idle for a beacon interval: a busy log carries it with every batch."""
-        if not self._persisting and now_us - self._asked_us >= self.timing.beacon_us:
+        """Persist the commit point if no write was requested for a beacon interval.
+
+        A busy log needs no extra write, because every write includes the commit point.
+        """
+        if not self._persisting and now_us - self._last_write_us >= self.timing.beacon_us:
             self.save_commit(now_us)
 
     # -- configuration
 
     def adopt(self, register: Register, now_us: int) -> None:
-        """Take over a newer configuration; epochs never fall (I3). Durable before any later write is."""
-        assert register.epoch > self.epoch, "a register is only ever replaced by a newer one (I3)"
+        """Adopt and persist a register of a higher epoch (I3). It becomes durable before any later write."""
+        assert register.epoch > self.epoch, "a new register must have a higher epoch (I3)"
         if register.primary != self.me and not self._is_continued_by(register):
-            self.last_ts_us = self.chain.head.ts_us  # the clock of a deposed primary, maybe this node, ran on alone
+            self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
         self.register = register
         self.promised = max(self.promised, register.epoch)
         records = (REGISTER, register.pack()), (PROMISED, self.promised.to_bytes(8, "big"))
@@ -174,35 +181,41 @@ class DataNode:
 
     @property
     def register_is_durable(self) -> bool:
-        """Whether this node would still know its register after a crash."""
+        """Whether the current register has been fsynced."""
         return self.is_durable(self._register_serial)
 
     def propose(self, in_sync: tuple[Member, ...], now_us: int) -> int:
-        """R10: note whom the next register may count in, before the witness can be asked for it; the serial says when
-        that is durable."""
+        """Persist the proposed next in-sync set, and return the write's serial number.
+
+        The write must be durable before the proposal is sent to the witness, so that a lost witness can be rebuilt
+        safely (R10).
+        """
         assert self.register is not None
         proposed = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
         return self.persist(now_us, records=((PROPOSED, proposed.pack()),))
 
     def _is_continued_by(self, register: Register) -> bool:
-        """Whether the same life leads on, and no other one did in between."""
+        """Return whether `register` directly follows the current one and was requested by the same process run."""
         known = self.register
         return known is not None and (register.epoch, register.author) == (known.epoch + 1, known.author)
 
     def promise(self, epoch: int, now_us: int) -> int:
-        """Never again follow an epoch below `epoch`; the serial says when that is durable (R5)."""
+        """Persist a promise never to follow an epoch below `epoch`, and return the write's serial number (R5)."""
         self.promised = max(self.promised, epoch)
         return self.persist(now_us, records=((PROMISED, self.promised.to_bytes(8, "big")),))
 
-    # -- commitment and state
+    # -- commit point and application state
 
     def commit_to(self, seq: int) -> None:
-        """Move the commit point; it never falls and never passes the head."""
-        assert self.commit_seq <= seq <= self.chain.head.seq, "the commit point never falls (I4)"
+        """Advance the commit point to `seq`. It never decreases or passes the end of the chain."""
+        assert self.commit_seq <= seq <= self.chain.head.seq, "the commit point must not decrease or pass the head (I4)"
         self.commit_seq = seq
 
     def feed(self) -> None:
-        """Give committed batches to read models, each once, in order. Before anything is released."""
+        """Emit newly committed batches for the read models, in order and once each, up to a limit per call.
+
+        Call this before `Chain.release` evicts the batches from memory.
+        """
         if self.fed_seq >= self.commit_seq:
             return
         batches: list[Batch] = []
@@ -217,7 +230,7 @@ class DataNode:
             self.out.append(Committed(batches))
 
     def fold_up_to(self, seq: int) -> bool:
-        """Fold batches up to `seq`, a bounded number a call; True when the state stands there."""
+        """Apply batches up to event `seq`, a limited number per call. Return whether the state has reached `seq`."""
         if self.fold.seq >= seq:
             return True
         events = 0
@@ -243,15 +256,15 @@ class DataNode:
         interval = interval_us(self.fold.seq)
         if ts_us // interval > before_us // interval and ts_us + interval > self.last_ts_us:
             batch_hash = self.chain.hash_at(self.fold.seq)
-            assert batch_hash is not None, "the state is at the end of a batch"
+            assert batch_hash is not None, "the state must be at the end of a batch"
             self.on_digest_point(batch_hash, ts_us)
 
     @property
     def lagging(self) -> bool:
-        """True while committed events are not yet folded or not yet fed."""
+        """Whether some committed events have not yet been applied to the state or passed to the read models."""
         return self.fold.seq < self.commit_seq or self.fed_seq < self.commit_seq
 
     def drop_speculation(self) -> None:
-        """Speculative state goes with the role: start over from the log if any was folded."""
+        """Reset the state if it includes uncommitted events, so that it is rebuilt from the log."""
         if self.fold.seq > self.commit_seq:
             self.fold = self._begin()

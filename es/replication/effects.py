@@ -1,16 +1,18 @@
-"""What the core asks of its shell. The shell's duties, in the order in which effects are given:
+"""The effects that the pure replication core asks its I/O shell to perform.
 
-Persist   write it durably, writes in order, one writer; then call `persisted(serial)`. If
-          `write.truncate_after` is set, export what is removed to a quarantine file first. A write
-          that fails ends the process.
-Publish   send to every subscriber of the batch stream; may be lost.
-Emit      send the beacon on its own stream; may be lost.
-Tell      send to one data node's (or the witness's) back channel; may be lost.
-Answers   hand each answer to its waiter: everything it says is committed.
-Committed feed read models: these batches are committed, in order, none twice. What the log knew to be
-          committed when the process began is not among them.
-RoleChanged  say so in the log and the metrics.
-Halt      stop the process with this sentence; nothing more may be said by this node.
+The shell must carry them out in the order in which they are returned:
+
+    Persist      Write durably, in order and from a single writer, then call `persisted(serial)`. If
+                 `write.truncate_after` is set, first export the removed batches to a quarantine file. A failed
+                 write must end the process.
+    Publish      Send the frame to every subscriber of the batch stream. It may be lost.
+    Emit         Send the beacon on the beacon stream. It may be lost.
+    Tell         Send the message to one data node or to the witness. It may be lost.
+    Answers      Send each answer to its waiting client. The answers depend only on committed state.
+    Committed    Pass the batches to the read models. They arrive in order and once each, except for those that
+                 the log had already marked as committed at startup.
+    RoleChanged  Log the change and update the metrics.
+    Halt         Report the message and stop the process. The node must send nothing more.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ from es.replication.messages import Beacon, Frame, Message
 from es.replication.transitions import Role
 
 WITNESS = "\x00witness"
-"""The name under which effects address the witness; no node can be called so."""
+"""The witness's address in `Tell`. It is not a valid node name."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -51,7 +53,7 @@ class Tell:
 
 
 class Answer(NamedTuple):
-    """`seq` is the event that the answer reports, None if it reports none."""
+    """The reply to one request. `seq` is the event that it refers to, or None."""
 
     waiter: Any
     answer: Any
@@ -60,9 +62,12 @@ class Answer(NamedTuple):
 
 @dataclass(slots=True, frozen=True)
 class Answers:
-    """`batch` holds every `seq` of a fresh commit; None when these are reads (look the batch up).
-    `copies` is the number of nodes that held it durably at this moment, `sealed_us` the boot time at which
-    a fresh batch was sealed."""
+    """Replies that are ready to be sent to clients.
+
+    For writes, `batch` is the newly committed batch that contains every answer's `seq`, and `sealed_us` is the boot
+    time at which it was sealed. For reads, `batch` is None and the shell must look up each `seq`. `copies` is the
+    number of nodes that currently store the data durably.
+    """
 
     batch: Batch | None
     copies: int
@@ -93,7 +98,7 @@ Effect: TypeAlias = Persist | Publish | Emit | Tell | Answers | Committed | Role
 
 
 class Refusal(NamedTuple):
-    """The kernel's own refusal of a request: nothing was done. `primary` is the node to ask, if known."""
+    """The kernel's rejection of a request, which had no effect. `primary` is the node to retry on, if known."""
 
     code: str
     primary: str | None = None

@@ -1,4 +1,4 @@
-"""The kernel's own events. They stand in the same log, under the application name `es`."""
+"""The kernel's own events, stored in the same log as application events under the application name `es`."""
 
 from __future__ import annotations
 
@@ -12,8 +12,11 @@ ACTOR = "es"
 
 
 class EpochStarted(NamedTuple):
-    """First event of every epoch. `cause` is `start`, `failover`, `shrink` or `grow`; `silence_ms` is how
-    long no beacon had come when the new primary acted, `promote_ms` from then to its first batch (R5)."""
+    """The first event of every epoch.
+
+    `cause` is `start`, `failover`, `switchover`, `shrink` or `grow`. `silence_ms` is the time from the last beacon
+    until the new primary began to take over, and `promote_ms` is the time from then until its first batch (R5).
+    """
 
     primary: str
     in_sync: tuple[str, ...]
@@ -23,26 +26,28 @@ class EpochStarted(NamedTuple):
 
 
 class OutageExtended(NamedTuple):
-    """Every deadline moved by `by_us`: no hold expires because the servers were away (R13)."""
+    """All deadlines were postponed by `by_us`, so that no hold expires because of a server outage (R13)."""
 
     by_us: int
 
 
 class InSyncChanged(NamedTuple):
-    """The nodes that must acknowledge a batch from now on before it commits."""
+    """The set of nodes that must acknowledge a batch before it commits has changed to `in_sync`."""
 
     in_sync: tuple[str, ...]
 
 
 class ClockAnomaly(NamedTuple):
-    """The primary's wall clock moved by `jump_us` against its boot clock. Nothing depends on it (R13)."""
+    """The primary's wall clock jumped by `jump_us` relative to its boot clock. This is informational only (R13)."""
 
     jump_us: int
 
 
 class ReadConfirmed(NamedTuple):
-    """Shows that the primary still led when a client had asked for the state, if no other event shows it. Only in
-    logs that an engine holds (es.engine)."""
+    """A no-op whose commit proves that the server was still primary when it received a read.
+
+    It is written only to logs stored by an engine (`es.engine`), and only if the batch has no other event.
+    """
 
 
 KernelEvent: TypeAlias = EpochStarted | OutageExtended | InSyncChanged | ClockAnomaly | ReadConfirmed
@@ -54,12 +59,12 @@ TYPES: dict[tuple[str, int], type[Any]] = {
 
 
 def record(event: KernelEvent) -> Event:
-    """The event as the log keeps it."""
+    """Convert a kernel event to the generic form that the log stores."""
     return Event(type(event).__name__, 1, ACTOR, "", tuple(event))
 
 
 def read(entry: Entry) -> KernelEvent:
-    """The event an entry holds. Raises UnknownEvent."""
+    """Decode the kernel event in a log entry. Raise UnknownEvent for an unknown type or version."""
     known = TYPES.get((entry.type, entry.version))
     if known is None:
         raise UnknownEvent(f"{entry.application}/{entry.type} version {entry.version}")

@@ -1,4 +1,4 @@
-"""The state of every application at one position of the log: a fold of events, nothing else (I8)."""
+"""The state of all applications at one log position, computed only from the events up to it (I8)."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from es.replication.events import OutageExtended
 
 
 class Fold:
-    """Applications' states after event `seq`. On a primary `seq` runs ahead of the commit point.
+    """The state of all applications after event `seq`.
 
-    It is a Projection (es.log.snapshot)."""
+    On a primary, `seq` can be ahead of the commit point. This class implements `es.log.snapshot.Projection`.
+    """
 
     name = "state"
 
@@ -24,25 +25,28 @@ class Fold:
         self.seq = 0
 
     def fresh(self) -> Fold:
-        """The same applications before the first event."""
+        """Return a fold of the same applications in their initial state."""
         return Fold(self.machines.values())
 
     @property
     def layout(self) -> str:
-        """See Projection. Raises SnapshotUnusable for an application that cannot be restored."""
+        """The applications' names and snapshot format versions.
+
+        Raise SnapshotUnusable if an application does not support snapshots.
+        """
         try:
             return ", ".join(f"{name} {machine.layout}" for name, machine in self.machines.items())
-        except AttributeError:  # applications were written before there were snapshots
-            raise SnapshotUnusable("the application cannot be restored from one") from None
+        except AttributeError:  # an older application without `layout`
+            raise SnapshotUnusable("the application does not support snapshots") from None
 
     def apply(self, batch: Batch) -> None:
-        """Fold a whole batch. Raises UnknownEvent; the node must halt then."""
-        assert batch.first_seq == self.seq + 1, "a fold has no gaps"
+        """Apply the next batch. Raise UnknownEvent for an unknown event, in which case the node must halt."""
+        assert batch.first_seq == self.seq + 1, "batches must be applied without gaps"
         for entry in batch.entries:
             self.evolve(entry, batch.ts_us)
 
     def evolve(self, entry: Entry, ts_us: int) -> None:
-        """Fold the next event."""
+        """Apply the next event."""
         self.seq += 1
         if entry.application == events.APPLICATION:
             event = events.read(entry)
@@ -52,19 +56,19 @@ class Fold:
             return
         machine_ = self.machines.get(entry.application)
         if machine_ is None:
-            raise UnknownEvent(f"no application is called {entry.application!r}")
+            raise UnknownEvent(f"unknown application {entry.application!r}")
         machine_.evolve(Event(*entry[2:]), self.seq, ts_us)
 
     def to_plain(self) -> Plain:
-        """See Projection."""
+        """Return the state of all applications as plain data."""
         return tuple(machine.to_plain() for machine in self.machines.values())
 
     def restore(self, plain: Any) -> None:
-        """See Projection."""
+        """Load a state returned by `to_plain`."""
         for machine, state in zip(self.machines.values(), plain, strict=True):
             machine.restore(state)
 
     def next_deadline(self) -> int | None:
-        """Earliest log time at which any application has something due."""
+        """Return the earliest deadline of any application in log time, or None."""
         deadlines = [at for machine in self.machines.values() if (at := machine.next_deadline()) is not None]
         return min(deadlines, default=None)

@@ -1,5 +1,7 @@
-"""The backup's part: store what the primary sends, acknowledge what is durable, notice its silence, and
-mend the chain where it is short or differs (R2, R5, R8). A `Following` lasts for one epoch."""
+"""The backup role: store the primary's batches, acknowledge them once durable, and repair the local log.
+
+It also measures how long the primary has been silent, which triggers failover (R2, R5, R8).
+"""
 
 from __future__ import annotations
 
@@ -13,13 +15,22 @@ from es.replication.effects import Halt
 from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
 
 FOLLOWED_BATCHES_MAX = 2 * TAIL_BATCHES_MAX
-"""Batches that are not yet both durable and known to be committed here; the primary has half as many under way."""
+"""The limit on batches that a backup holds in memory until they are both durable and committed.
+
+It is twice the number that the primary may have in flight.
+"""
 
 
 class Following:
-    """`matched` is the end of the longest prefix known to equal the primary's chain in this epoch; nothing
-    beyond it is acknowledged or committed here. None until the first comparison. `level_us` is when this node last
-    had all that the primary said it has. `is_left`: the primary has handed over the lead of this epoch (R11)."""
+    """The state of a backup during one epoch.
+
+    Attributes:
+        matched: The end of the longest log prefix known to equal the primary's, or None before the first
+            comparison. Nothing beyond it is acknowledged or committed.
+        heard_us: The boot time of the primary's last beacon.
+        level_us: The boot time at which this node was last caught up with the primary.
+        is_left: Whether the primary has stepped down in a handover (R11).
+    """
 
     def __init__(self, node: DataNode, now_us: int) -> None:
         self.node = node
@@ -35,26 +46,26 @@ class Following:
         self._asked = EMPTY
         self._gap_us: int | None = None
         self._awaits_room = False
-        """Whether more is to be fetched as soon as what came is durable."""
+        """Whether a fetch is postponed until the batches already received are durable."""
 
         if self.primary is not None:
             self._fetch(node.chain.head, now_us)
 
     @property
     def primary(self) -> str | None:
-        """Who leads this epoch; None if that is this node itself or unknown."""
+        """The name of this epoch's primary, or None if it is unknown or is this node."""
         register = self.node.register
         return register.primary.node if register is not None and register.primary != self.node.me else None
 
-    # -- the stream
+    # -- frames and beacons
 
     def on_frame(self, frame: Frame, now_us: int) -> None:
-        """R2: store what continues the chain, keep what came early, ignore what is known."""
+        """Append the frame's batch if it is next, buffer it if it arrived early, or ignore it otherwise (R2)."""
         node = self.node
         batch = self._decoded(frame.batch)
         head = node.chain.head
         if batch.first_seq > head.seq + 1:
-            self._keep(batch, now_us)
+            self._stash_batch(batch, now_us)
         elif batch.first_seq == head.seq + 1 and batch.prev_hash == head.hash:
             if not self._has_room:
                 node.ignore("tail full")
@@ -70,14 +81,17 @@ class Following:
         self._commit(now_us)
 
     def _decoded(self, data: bytes) -> Batch:
-        """A batch of the primary, who makes none of an epoch to come: it would outlive every primary after him."""
+        """Decode a batch from the primary, rejecting one with a future epoch or an out-of-range timestamp.
+
+        Epochs and log time never decrease, so such a batch would block later primaries.
+        """
         batch = decode_batch(data)
         if batch.epoch > self.node.epoch or batch.ts_us >= NUMBER_END:
-            raise RemoteProtocolError("a batch of an epoch to come, or of no time")
+            raise RemoteProtocolError("the batch has a future epoch or an out-of-range timestamp")
         return batch
 
-    def _keep(self, batch: Batch, now_us: int) -> None:
-        """A frame from beyond a gap: wait for repair, within bounds."""
+    def _stash_batch(self, batch: Batch, now_us: int) -> None:
+        """Buffer an out-of-order batch until the gap before it is repaired. Drop it if the buffer is full."""
         if len(self._stash) < STASH_FRAMES_MAX:
             self._stash[batch.first_seq] = batch
         else:
@@ -85,8 +99,11 @@ class Following:
         self._gap_us = now_us if self._gap_us is None else self._gap_us
 
     def _extend(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
-        """Append and ask for the write; then whatever the stash holds next. Linking to our head proves
-        that the whole prefix is equal, for the hash covers it."""
+        """Append `batches` and any buffered batches that follow them, and request the write.
+
+        A batch that links to the local head proves that both logs are equal up to there, since each hash covers all
+        earlier batches.
+        """
         node = self.node
         for batch in batches:
             node.chain.append(batch)
@@ -103,7 +120,10 @@ class Following:
         node.persist(now_us, batches, truncate_after)
 
     def on_beacon(self, beacon: Beacon, now_us: int) -> None:
-        """The primary lives. Notice what was lost; acknowledge, unless our own disk is stuck (R3)."""
+        """Record that the primary is alive, detect missing batches, and acknowledge the beacon.
+
+        A backup whose disk is stalled does not acknowledge, so that the primary removes it from the in-sync set (R3).
+        """
         node = self.node
         if beacon.sent_us <= self._beacon_sent_us:
             node.ignore("beacon overtaken")
@@ -137,20 +157,20 @@ class Following:
 
     @property
     def _has_room(self) -> bool:
-        """Whether more may be kept: a disk that hangs or is slow is not asked for ever more."""
+        """Whether more batches may be accepted. This bounds memory use when the disk is slow or stalled."""
         return len(self.node.chain.recent) < FOLLOWED_BATCHES_MAX
 
-    # -- acknowledgement and commitment
+    # -- acknowledging and committing
 
     def _acknowledgeable(self) -> tuple[int, bytes]:
-        """End of what is both durable here and equal to the primary's chain."""
+        """Return the sequence number and hash up to which the log is both durable and equal to the primary's."""
         if self.matched is None:
             return 0, self.node.chain.hash_at(0) or b""
-        end = min(self.matched, self.node.chain.durable, key=lambda one: one.seq)
+        end = min(self.matched, self.node.chain.durable, key=lambda head: head.seq)
         return end.seq, end.hash
 
     def on_persisted(self, now_us: int) -> None:
-        """A write is durable: say so, and read on if that had to wait."""
+        """Acknowledge a completed write, and resume fetching if it was postponed."""
         self._acknowledge()
         self._commit(now_us)
         if self._awaits_room and self._has_room:
@@ -158,13 +178,13 @@ class Following:
             self._fetch(self.node.chain.head, now_us)
 
     def _acknowledge(self) -> None:
-        """R2: acknowledge only what is fsynced."""
+        """Acknowledge the fsynced, matching part of the log, unless a later epoch has been promised (R2)."""
         node = self.node
         if self.primary is not None and self.matched is not None and node.promised == node.epoch:
             node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable()))
 
     def _commit(self, now_us: int) -> None:
-        """Take over the primary's commit point as far as our chains are known to be equal; fold and feed."""
+        """Advance to the primary's commit point, but not past `matched`, and apply the committed batches."""
         node = self.node
         if self.matched is not None:
             point = min(self._primary_commit, self.matched.seq)
@@ -177,7 +197,7 @@ class Following:
     # -- repair
 
     def _fetch(self, after: Head, now_us: int) -> None:
-        """Ask for what follows `after`; one question is outstanding."""
+        """Request the batches that follow `after` from the primary. Only the latest request is tracked."""
         if self.primary is None:
             return
         node = self.node
@@ -185,7 +205,10 @@ class Following:
         node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after.seq, after.hash))
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
-        """R8: skip what we have, cut where we differ, append what follows. Cutting and appending are one write."""
+        """Handle the reply to a fetch: skip known batches, truncate where the logs diverge, and append (R8).
+
+        The truncation and the append are a single atomic write.
+        """
         node = self.node
         if answer.hash == self._asked.hash:
             self._fetch_us = None
@@ -196,7 +219,7 @@ class Following:
         at = (answer.after_seq, answer.hash)
         for batch in batches:
             if (batch.first_seq - 1, batch.prev_hash) != at:
-                raise RemoteProtocolError("fetched batches are no chain")
+                raise RemoteProtocolError("the fetched batches do not form a chain")
             at = (batch.last_seq, batch.hash)
         fresh = [batch for batch in batches if node.chain.hash_at(batch.last_seq) != batch.hash]
         if fresh:
@@ -217,7 +240,7 @@ class Following:
     def _splice(self, fresh: list[Batch], now_us: int) -> None:
         node = self.node
         cut = fresh[0].first_seq - 1
-        assert node.chain.hash_at(cut) == fresh[0].prev_hash, "what precedes a fresh batch is in our chain"
+        assert node.chain.hash_at(cut) == fresh[0].prev_hash, "the first new batch must link to the local chain"
         _check_chain(node.chain.end_at_or_below(cut), fresh)
         if cut == node.chain.head.seq:
             self._extend(fresh, now_us)
@@ -229,7 +252,10 @@ class Following:
         self._extend(fresh, now_us, truncate_after=cut)
 
     def on_mismatch(self, answer: Mismatch, now_us: int) -> None:
-        """Our chain differs where we asked: compare again at the primary's batch end, or one further back."""
+        """Fetch again from an earlier batch boundary, to find the last point at which both logs match (R8).
+
+        Halt if the logs diverge below the commit point.
+        """
         node = self.node
         asked = self._asked
         if answer.asked_hash != asked.hash or node.chain.hash_at(asked.seq) != asked.hash:
@@ -238,7 +264,7 @@ class Following:
         end = node.chain.end_at_or_below(answer.seq)
         if end.seq == answer.seq and end.hash != answer.hash and end.seq > 0:
             batch = node.chain.batch_at(end.seq)
-            assert batch is not None, "a chain has no holes"
+            assert batch is not None, "the chain must have no gaps"
             end = node.chain.end_at_or_below(batch.first_seq - 1)
         if end.seq < node.commit_seq:
             self._diverged_below_commit(end.seq)
@@ -257,13 +283,13 @@ class Following:
     # -- time
 
     def tick(self, now_us: int) -> None:
-        """Repair a gap that outlived a beacon; ask again when a question went unanswered; catch up folding."""
+        """Fetch if a gap has lasted a beacon interval or a fetch has timed out, and apply committed batches."""
         node = self.node
         beacon_us = node.timing.beacon_us
         if self.primary is not None and node.promised == node.epoch:
             unanswered = self._fetch_us is not None and now_us - self._fetch_us > 4 * beacon_us
             gap = self._fetch_us is None and self._gap_us is not None and now_us - self._gap_us > beacon_us
-            if self.matched is None:  # without a comparison nothing commits, and so nothing would ever make room
+            if self.matched is None:  # fetch even if full: nothing commits or frees memory until the logs are compared
                 is_due = unanswered or self._fetch_us is None
             else:
                 is_due = (unanswered or gap) and self._has_room
@@ -274,14 +300,16 @@ class Following:
         node.save_commit_if_idle(now_us)
 
     def silent_us(self, now_us: int) -> int:
-        """For how long no beacon of this epoch has come. A primary that has handed over the lead counts as silent,
-        though beacons from before may still arrive."""
+        """Return the time since the last beacon of this epoch.
+
+        Once the primary has stepped down, the result is at least `grace`, even if delayed beacons still arrive.
+        """
         silent_us = now_us - self.heard_us
         return max(silent_us, self.node.timing.grace_us) if self.is_left else silent_us
 
 
 def _check_chain(head: Head, batches: list[Batch]) -> None:
-    """That these batches may follow `head`. Raises RemoteProtocolError before anything is changed."""
+    """Raise RemoteProtocolError unless `batches` form a valid chain after `head`."""
     for batch in batches:
         if (broken := broken_link(head, batch)) is not None:
             raise RemoteProtocolError(broken)

@@ -1,5 +1,8 @@
-"""What a committed log alone must show, whatever application wrote it: one primary an epoch, epochs that never fall,
-a chain without gaps. `python -m es.log.verify` reads whether its bytes are sound; here is whether its story is."""
+"""Check the replication invariants of a committed log, independently of any application.
+
+A valid log has one primary per epoch, epochs that never decrease, and a hash chain without gaps. To check the integrity
+of the stored bytes instead, use `python -m es.log.verify`.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from es.replication.events import EpochStarted
 
 
 class BrokenRule(NamedTuple):
-    """A rule that a log breaks, at an event of it. `rule` names it."""
+    """A violation of the rule named `rule` at event `seq`, described by `sentence`."""
 
     seq: int
     rule: str
@@ -22,20 +25,20 @@ class BrokenRule(NamedTuple):
 
 
 def check_history(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
-    """Every broken rule of a committed log from its beginning, in order. See `History`."""
+    """Yield every violation in a committed log, in order. `batches` must start at the beginning of the log."""
     history = History()
     for batch in batches:
         yield from history.broken_by(batch)
 
 
 class History:
-    """Points 6 and 7 of the checker's list: `chain` (I2), `epoch` (I1, I3)."""
+    """An incremental checker for the audit rules `chain` (I2) and `epoch` (I1, I3)."""
 
     def __init__(self) -> None:
         self._head = EMPTY
 
     def broken_by(self, batch: Batch) -> Iterator[BrokenRule]:
-        """The rules that the next batch breaks."""
+        """Check the next batch and yield its violations."""
         if broken := broken_link(self._head, batch):
             yield BrokenRule(batch.first_seq, "chain", broken)
         begins = batch.epoch != self._head.epoch
@@ -45,12 +48,12 @@ class History:
 
 
 def _check_entry(batch: Batch, entry: Entry, *, begins: bool) -> Iterator[BrokenRule]:
-    """An epoch's first event, and no other one, says who leads it."""
+    """Check that EpochStarted is the first event of an epoch, occurs only there, and names an in-sync primary."""
     seq = batch.first_seq + entry.offset
     starts = entry.application == events.APPLICATION and entry.type == EpochStarted.__name__
     if starts != begins:
-        what = "begins without saying who leads it" if begins else "begins a second time"
-        yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} {what}")
+        problem = "begins without saying who leads it" if begins else "begins a second time"
+        yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} {problem}")
     elif starts:
         started = events.read(entry)
         assert isinstance(started, EpochStarted)

@@ -1,4 +1,4 @@
-"""A reading of the clocks, passed into the pure core as an argument."""
+"""Clock readings, which the pure core receives as arguments instead of reading a clock itself."""
 
 from __future__ import annotations
 
@@ -6,13 +6,17 @@ from typing import NamedTuple
 
 
 class Instant(NamedTuple):
-    """`boot_us`: CLOCK_BOOTTIME, never jumps, counts suspension; all protocol timing uses it.
-    `wall_us`: microseconds since the Unix epoch; used only to anchor the log's time (R13), and by a
-    backup to tell what is news from what it was not there for."""
+    """A simultaneous reading of the boot clock and the wall clock, in microseconds.
+
+    `boot_us` is CLOCK_BOOTTIME, which is monotonic and includes time spent suspended. All protocol timing uses it.
+
+    `wall_us` counts from the Unix epoch. It is used to anchor log time (R13), and by a backup to distinguish new events
+    from those written before it started.
+    """
 
     boot_us: int
     wall_us: int
 
     def next_beat_us(self, interval_us: int) -> int:
-        """Boot time of the next multiple of an interval. So all that a process does at intervals needs one wake-up."""
+        """Return the next boot time that is a multiple of `interval_us`, so that periodic tasks share one wake-up."""
         return self.boot_us - self.boot_us % interval_us + interval_us

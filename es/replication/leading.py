@@ -1,9 +1,10 @@
-"""The primary's part: batches, commitment, answers, beacons, who is in sync, handing over (R1, R3, R4, R6b, R7, R11 to
-R13).
+"""The primary role: batching, commits, replies, beacons, the in-sync set and handover.
 
-A `Leading` is one uninterrupted role of one node. It lives through the epochs that this node itself
-begins to shrink or grow `in_sync`, and with it live the requests that wait (R6b). When any other node
-has led in between, it is thrown away and with it everything speculative.
+It implements rules R1, R3, R4, R6b, R7 and R11-R13.
+
+A `Leading` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
+epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
+instance is discarded along with all speculative state.
 """
 
 from __future__ import annotations
@@ -48,19 +49,18 @@ from es.replication.messages import (
 )
 
 DISKS_HEARD_MAX = 4
-"""Members of one node that are remembered in one epoch, beside those that are required: its disk replaced as often. For
-a further one the oldest is forgotten."""
+"""The number of incarnations tracked per node and epoch, besides required members. The oldest is evicted first."""
 
 MEMBERS_HEARD_MAX = 2 * DISKS_HEARD_MAX * MEMBERS_MAX
-"""Members of all nodes that are listened to in one epoch."""
+"""The total number of members tracked per epoch. Messages from further members are ignored."""
 
 BATCH_ROOM_BYTES = 2 * ENTRY_BYTES_MAX
-"""A batch with less room than this takes no further request: one request's events must fit."""
+"""The free space that a batch needs to accept another request, so that all of the request's events fit."""
 
 
 @dataclass(slots=True)
 class Flight:
-    """A sealed batch on its way to being committed, with those who wait for it."""
+    """A sealed batch that has not committed yet, and the replies to send when it does."""
 
     batch: Batch
     sealed_us: int
@@ -69,7 +69,7 @@ class Flight:
 
 @dataclass(slots=True)
 class Read:
-    """An answer derived from the state after `needs_seq`, with no event of its own."""
+    """A reply without events of its own, held until event `needs_seq` has committed."""
 
     needs_seq: int
     answer: Answer
@@ -77,7 +77,7 @@ class Read:
 
 @dataclass(slots=True)
 class Peer:
-    """What this primary heard from another member in this epoch."""
+    """Another member's progress in this epoch. `beacon_us` is the send time of its last acknowledged beacon."""
 
     durable_seq: int = 0
     applied_seq: int = 0
@@ -85,11 +85,17 @@ class Peer:
 
 
 class Leading:
-    """See the module. `opened` becomes true when the role's first batch has committed. While `leaves`, nothing new is
-    taken; `heir` is then the node that is known to have everything (R11)."""
+    """The state of a primary: it decides requests, replicates batches and releases replies once they commit.
+
+    Attributes:
+        opened: Whether the first batch of this period as primary has committed.
+        pending: The member that is joining the in-sync set, if any. Commits already wait for it (R4).
+        leaves: Whether a handover is in progress. No new requests are accepted meanwhile (R11).
+        heir: The successor in a handover: a node that is known to have the whole log.
+    """
 
     def __init__(self, node: DataNode, now: Instant, cause: str, silence_us: int, promote_began_us: int) -> None:
-        assert node.fold.seq == node.chain.head.seq, "a primary's state stands at its head"
+        assert node.fold.seq == node.chain.head.seq, "a primary must have applied its whole log"
         self.node = node
         self.clock = LogClock.start(node.last_ts_us, now)
         self.open_batch: BatchBuilder | None = None
@@ -105,31 +111,34 @@ class Leading:
         self.pending: Member | None = None
         self.opened = False
         self._answers: list[Answer] = []
-        self._asked_before = 0
+        self._previous_batch_requests = 0
         self._waiting = 0
         self._joined_at_seq = 0
         self._proposed_serial = 0
-        self._judged_from_us = now.boot_us
+        self._timeouts_start_us = now.boot_us
         self._cas_us = -(1 << 62)
         self._next_beacon_us = now.boot_us
         self._stall_counted_us = now.boot_us
         self._ticked_us = now.boot_us
-        self._owed_us = 0
+        self._pending_extension_us = 0
         ts_us = self._ts(now)
-        away_us = max(ts_us - node.last_ts_us, node.timing.retry_us) if node.last_ts_us else 0
+        outage_us = max(ts_us - node.last_ts_us, node.timing.retry_us) if node.last_ts_us else 0
         promote_us = now.boot_us - promote_began_us
-        self._start_epoch(now, cause, away_us, silence_us // 1000, promote_us // 1000)
+        self._start_epoch(now, cause, outage_us, silence_us // 1000, promote_us // 1000)
 
     @property
     def waiting(self) -> int:
-        """Requests and reads that were taken and not answered yet."""
+        """The number of accepted requests, including reads, that have not been answered yet."""
         return self._waiting
 
     # -- requests
 
     def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
-        """Take a request; None means that its answer comes when it is allowed to leave. Anything else is
-        a refusal that may be said at once: nothing was done."""
+        """Decide a request and add its events to the open batch.
+
+        Return None if the reply will follow in an `Answers` effect. Any other result is a rejection that had no effect
+        and can be sent immediately.
+        """
         if self._waiting >= WAITERS_MAX:
             return BUSY
         batch = self._batch_with_room(now)
@@ -162,7 +171,7 @@ class Leading:
         return self._open(now)
 
     def _open(self, now: Instant) -> BatchBuilder:
-        """A new batch: its time is the `now` of every decision in it; what is due goes first (R13)."""
+        """Open a batch, starting with any timer events that are due. All its decisions use its timestamp (R13)."""
         batch = self._new_batch(now)
         jump_us = self.clock.jump_us(now)
         if jump_us:
@@ -181,13 +190,13 @@ class Leading:
         return batch
 
     def _extend_deadlines(self, batch: BatchBuilder) -> None:
-        """R13: what is owed is given before anything in this batch expires."""
-        if self._owed_us:
-            self._record_own(batch, OutageExtended(self._owed_us))
-            self._owed_us = 0
+        """Record any accumulated outage time. This must precede the expiries in the batch (R13)."""
+        if self._pending_extension_us:
+            self._record_own(batch, OutageExtended(self._pending_extension_us))
+            self._pending_extension_us = 0
 
     def _expire(self, batch: BatchBuilder) -> None:
-        events_max = DUE_EVENTS_PER_BATCH + self._asked_before
+        events_max = DUE_EVENTS_PER_BATCH + self._previous_batch_requests
         for name, machine in self.node.fold.machines.items():
             for event in machine.due(batch.ts_us, events_max):
                 self._record(batch, name, event)
@@ -204,8 +213,10 @@ class Leading:
     # -- batches
 
     def flush(self, now: Instant) -> None:
-        """Seal the open batch unless those before it are still on their way: whatever arrives meanwhile
-        joins it (group commit)."""
+        """Seal the open batch, unless a write is in progress or too many batches are uncommitted.
+
+        Requests that arrive in the meantime join the open batch (group commit).
+        """
         batch = self.open_batch
         if batch is None:
             return
@@ -221,19 +232,19 @@ class Leading:
         node = self.node
         node.chain.append(batch)
         self.flights.append(Flight(batch, now.boot_us, self._answers))
-        self.open_batch, self._answers, self._asked_before = None, [], len(self._answers)
+        self.open_batch, self._answers, self._previous_batch_requests = None, [], len(self._answers)
         node.persist(now.boot_us, (batch,))
         node.out.append(Publish(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
     def on_persisted(self, now: Instant) -> None:
-        """The disk caught up: commit what that allows, seal what waited."""
+        """Advance the commit point after a completed write, and seal the open batch if possible."""
         self._advance(now)
 
-    # -- commitment
+    # -- committing
 
     @property
     def required(self) -> set[Member]:
-        """The members that must have a durable copy before a batch commits: in_sync ∪ pending."""
+        """The members that must store a batch durably before it commits: those in sync, and the pending one."""
         assert self.node.register is not None
         required = set(self.node.register.in_sync)
         if self.pending is not None:
@@ -241,23 +252,29 @@ class Leading:
         return required
 
     def _acked(self) -> dict[Member, int]:
-        """What each member holds. A replaced disk holds nothing, whatever it acknowledged before."""
+        """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
         return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced}
 
     def copies_of(self, seq: int) -> int:
-        """How many nodes are known to hold `seq` durably."""
+        """Return the number of nodes known to store event `seq` durably."""
         return copies(self.node.me, seq, self._heard_beside_required(), self._acked())
 
     def _heard_beside_required(self) -> set[Member]:
-        """The required members, and all other members that were heard of from their nodes. It is not known which of
-        them is a node's present disk, so its copy counts once all of them have acknowledged."""
+        """Return the required members, plus any other incarnations of their nodes seen in this epoch.
+
+        The primary cannot tell which incarnation is a node's current disk, so the node counts as a copy only once all
+        of them have acknowledged.
+        """
         required = self.required
         nodes = {member.node for member in required}
         return required | {member for member in self.peers if member.node in nodes}
 
     def _advance(self, now: Instant) -> None:
-        """R1, and R10: what commits by a register that is not on this disk yet would be lost with the witness's.
-        Answers leave only here and in `_release_reads`."""
+        """Advance the commit point and release the replies that were waiting for it (R1).
+
+        Nothing commits until the current register is durable on this node. Otherwise, commits made under it could be
+        lost if the witness lost its copy (R10). Replies are released only here and in `_release_reads`.
+        """
         node = self.node
         acked = self._acked()
         point = commit_point(node.me, node.chain.durable.seq, self.required, acked)
@@ -288,7 +305,7 @@ class Leading:
         self.node.out.append(Answers(None, self.copies_of(self.node.commit_seq), answers))
 
     def may_read(self, now_us: int) -> bool:
-        """R7: no other primary can have been made, or the lease of every required member still runs."""
+        """Return whether reads are safe: this is the only required member, or all others' leases are valid (R7)."""
         if not self.opened:
             return False
         newest = now_us - self.node.timing.lease_us
@@ -297,12 +314,14 @@ class Leading:
             for member in self.required
         )
 
-    # -- what members say
+    # -- messages from backups
 
     def _hear(self, member: Member) -> Peer | None:
-        """What was heard of a member in this epoch; None if it does not count. If a node speaks as another member than
-        the one in in_sync, its disk was replaced: an older disk could not know of this epoch. Messages of the replaced
-        disk may still be under way, but its copy is gone, so they no longer count (R1)."""
+        """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
+
+        If a node uses a different incarnation from the in-sync one, its disk was replaced, since an older disk could
+        not know this epoch. Delayed messages from the replaced disk no longer count, because its copy is gone (R1).
+        """
         node = self.node
         assert node.register is not None
         peer = self.peers.get(member)
@@ -313,7 +332,7 @@ class Leading:
             self._forget_oldest_of(member.node)
             peer = self.peers[member] = Peer()
             self._replaced |= {
-                one for one in node.register.in_sync if one.node == member.node and one not in (member, node.me)
+                old for old in node.register.in_sync if old.node == member.node and old not in (member, node.me)
             }
         if member in self._replaced:
             node.ignore("disk replaced")
@@ -321,20 +340,23 @@ class Leading:
         return peer
 
     def _forget_oldest_of(self, node: str) -> None:
-        """Make room for one more member of a node. A node that invents members pushes out only its own."""
-        beside = [member for member in self.peers if member.node == node and member not in self.required]
-        if len(beside) >= DISKS_HEARD_MAX:
-            del self.peers[beside[0]]
+        """Evict the oldest non-required incarnation of `node` if it is at its limit.
+
+        The limit is per node, so a node that invents incarnations cannot evict another node's records.
+        """
+        extra = [member for member in self.peers if member.node == node and member not in self.required]
+        if len(extra) >= DISKS_HEARD_MAX:
+            del self.peers[extra[0]]
 
     def on_ack(self, ack: Ack, now: Instant) -> None:
-        """R2: count it only if our own chain has that hash there."""
+        """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
         peer = self._hear(ack.member)
         if peer is not None and self._count(ack.member, peer, ack.durable_seq, ack.hash):
             self._consider_pending(ack.member, now.boot_us)
             self._advance(now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: Instant) -> None:
-        """The lease goes on from when the beacon was sent, which must have been (R7)."""
+        """Record a member's progress and renew its lease, measured from the time the beacon was sent (R7)."""
         if ack.sent_us > now.boot_us:
             self.node.ignore("acknowledged a beacon of the future")
             return
@@ -359,9 +381,11 @@ class Leading:
         return True
 
     def on_fetch(self, fetch: Fetch) -> None:
-        """R8: answer with the batches that follow, or with where both chains may still be equal. R2: a follower may
-        ask for batches that this primary has counted as durable there. Then either the question is old, which the
-        follower knows itself, or its disk has lost them."""
+        """Reply with the requested batches, or with an earlier position at which the logs may match (R8).
+
+        If the backup requests batches that it has already acknowledged, reply with RolledBack (R2). Either the request
+        was delayed or the backup's disk has lost data; the backup can tell which.
+        """
         node = self.node
         if self._hear(fetch.member) is None:
             return
@@ -380,15 +404,15 @@ class Leading:
             end = node.chain.end_at_or_below(fetch.after_seq)
             node.tell(fetch.member.node, Mismatch(node.cluster_id, node.epoch, fetch.hash, end.seq, end.hash))
 
-    # -- handing over (R11)
+    # -- handover (R11)
 
     def leave(self, now: Instant) -> None:
-        """Take nothing new, finish what is under way, then look for a node that has everything."""
+        """Start a handover: stop accepting requests, finish those in flight, then find a fully caught-up backup."""
         self.leaves = True
         self._seek_heir(now)
 
     def stay(self) -> None:
-        """No other node can take over: go on."""
+        """Cancel the handover and continue as primary."""
         self.leaves = False
         self.heir = self._heir_asked_us = None
 
@@ -397,7 +421,10 @@ class Leading:
         return not self.flights and not self.reads and self.open_batch is None
 
     def _seek_heir(self, now: Instant) -> None:
-        """Ask with a beacon at once. What a node acknowledged before does not count: its disk may have forgotten."""
+        """Once a handover has drained all requests, send a beacon to find a successor.
+
+        Earlier acknowledgements do not count, because the backup's disk may have lost data since.
+        """
         if self.leaves and self._heir_asked_us is None and self._is_quiet:
             self._heir_asked_us = now.boot_us
             self._emit_beacon(now)
@@ -405,21 +432,24 @@ class Leading:
     def _consider_heir(self, ack: BeaconAck) -> None:
         head, register = self.node.chain.head, self.node.register
         assert register is not None
-        is_level = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
-        is_asked = self._heir_asked_us is not None and ack.sent_us >= self._heir_asked_us
-        if is_level and is_asked and self._is_quiet and ack.member in register.in_sync:
+        is_caught_up = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
+        is_recent = self._heir_asked_us is not None and ack.sent_us >= self._heir_asked_us
+        if is_caught_up and is_recent and self._is_quiet and ack.member in register.in_sync:
             self.heir = ack.member.node
 
     def on_leaving(self, member: Member, now_us: int) -> None:
-        """R12: a member ends. Commits wait for it only until the witness has taken it out of the register."""
+        """Start removing a member that is shutting down. Commits wait for it until the witness confirms (R12)."""
         self._left.add(member)
         self._change_in_sync(now_us)
 
-    # -- who is in sync
+    # -- the in-sync set
 
     def _consider_pending(self, member: Member, now_us: int) -> None:
-        """R4: a member that is heard and near the head becomes required, up to the head of that moment; R10: and this
-        disk knows of it before the witness does."""
+        """Make `member` pending if it is responsive and nearly caught up (R4).
+
+        Commits wait for it from now on, and it joins the in-sync set once it reaches the current head. The proposed set
+        is persisted locally before it is sent to the witness (R10).
+        """
         node = self.node
         assert node.register is not None
         if self.pending is not None or not self.opened or member in node.register.in_sync:
@@ -433,14 +463,17 @@ class Leading:
         self._proposed_serial = node.propose(members(*self.required), now_us)
 
     def _change_in_sync(self, now_us: int) -> None:
-        """R3 and R4. A member that was replaced or has left is not waited for. A request to the witness is repeated
-        until a higher epoch is learnt, and the pending member stays so until then."""
+        """Ask the witness to remove late members (R3) or to add the pending member once it has caught up (R4).
+
+        Members that have shut down or had their disk replaced are removed without waiting for `shrink`. The request is
+        repeated, and the pending member stays pending, until this node learns of a higher epoch.
+        """
         node = self.node
         assert node.register is not None
         if now_us - self._cas_us < 2 * node.timing.beacon_us:
             return
         gone = self._replaced | self._left
-        late = {one for one in self.required if one != node.me and (one in gone or self._late(one, now_us))}
+        late = {peer for peer in self.required if peer != node.me and (peer in gone or self._late(peer, now_us))}
         if late:
             target = set(node.register.in_sync) - late
         elif self.pending is not None and self._caught_up(self.pending) and node.is_durable(self._proposed_serial):
@@ -452,10 +485,10 @@ class Leading:
 
     def _late(self, member: Member, now_us: int) -> bool:
         peer = self.peers.get(member)
-        heard_us = max(self._judged_from_us, peer.beacon_us if peer is not None else 0)
+        heard_us = max(self._timeouts_start_us, peer.beacon_us if peer is not None else 0)
         durable_seq = peer.durable_seq if peer is not None else 0
         waiting = next((flight for flight in self.flights if flight.batch.last_seq > durable_seq), None)
-        oldest_us = heard_us if waiting is None else min(heard_us, max(waiting.sealed_us, self._judged_from_us))
+        oldest_us = heard_us if waiting is None else min(heard_us, max(waiting.sealed_us, self._timeouts_start_us))
         return now_us - oldest_us > self.node.timing.shrink_us
 
     def _caught_up(self, member: Member) -> bool:
@@ -463,7 +496,7 @@ class Leading:
         return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
 
     def on_register(self, register: Register, now: Instant) -> None:
-        """This node's compare-and-swap took effect: the next epoch begins, and waiting requests go on (R6b)."""
+        """Start the next epoch after this node's compare-and-swap succeeded, keeping waiting requests (R6b)."""
         node = self.node
         assert node.register is not None and register.author == node.life and register.epoch == node.epoch + 1
         cause = "grow" if set(register.in_sync) > set(node.register.in_sync) else "shrink"
@@ -475,15 +508,15 @@ class Leading:
             self._seal(now)
         self._start_epoch(now, cause, 0, 0, 0)
 
-    def _start_epoch(self, now: Instant, cause: str, away_us: int, silence_ms: int, promote_ms: int) -> None:
+    def _start_epoch(self, now: Instant, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
         node = self.node
         assert node.register is not None and self.open_batch is None
         self.peers = {}
         self._replaced, self._left = set(), set()
         self.heir = self._heir_asked_us = None
         self.pending = None
-        self._judged_from_us = now.boot_us
-        self._owe(max(away_us, self._stalled_for(now.boot_us)), now)
+        self._timeouts_start_us = now.boot_us
+        self._owe(max(outage_us, self._stalled_for(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
         batch = self._new_batch(now)
         self._record_own(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
@@ -500,26 +533,31 @@ class Leading:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _stalled_for(self, now_us: int) -> int:
-        """For how long commits or this process have stood still, beyond what a disk may take, and less what was counted
-        before."""
-        still_since_us = min(self._ticked_us, self.flights[0].sealed_us if self.flights else now_us)
-        stalled_us = now_us - max(still_since_us, self._stall_counted_us)
+        """Return how long commits or this process have been stalled, or 0 if no longer than `stall`.
+
+        Time that has already been added to the deadlines is not counted again.
+        """
+        stalled_since_us = min(self._ticked_us, self.flights[0].sealed_us if self.flights else now_us)
+        stalled_us = now_us - max(stalled_since_us, self._stall_counted_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
     def _owe(self, extension_us: int, now: Instant) -> None:
-        """Extend all deadlines by this before anything expires (R13)."""
+        """Schedule an extension of all deadlines by `extension_us`, to be recorded before the next expiry (R13)."""
         if extension_us:
-            self._owed_us += extension_us
+            self._pending_extension_us += extension_us
             self._stall_counted_us = now.boot_us
 
     def _emit_beacon(self, now: Instant) -> None:
-        """R9: while the disk hangs, no beacon leaves. Members that hear none cannot answer, so they are judged by what
-        they do afterwards. Otherwise the primary would drop the backup that is to take over (R3)."""
+        """Send a beacon, unless the disk is stalled (R9).
+
+        Members cannot acknowledge beacons that were not sent, so a stall restarts their timeouts. Otherwise the primary
+        would remove the very backup that should take over (R3).
+        """
         node = self.node
         assert node.register is not None
         self._next_beacon_us = now.next_beat_us(node.timing.beacon_us)
         if node.stalled(now.boot_us):
-            self._judged_from_us = now.boot_us
+            self._timeouts_start_us = now.boot_us
             return
         head = node.chain.head
         ts_us = self._ts(now)
@@ -530,13 +568,16 @@ class Leading:
         return deadline is not None and deadline <= self._ts(now) and self._may_expire(now.boot_us)
 
     def _may_expire(self, now_us: int) -> bool:
-        """Whether holds may expire now: this role serves and does not leave, there is no stall, and no batch is open or
-        under way. An open batch has taken what was due, and a request would have to wait for two batches."""
-        is_free = self.opened and self.open_batch is None and not self.flights
-        return is_free and not self.leaves and not self._stalled_for(now_us)
+        """Return whether a batch may be opened just for expiries.
+
+        The primary must be serving, and neither stalled nor handing over. No batch may be open or in flight: an open
+        batch already includes the due expiries, and an extra batch would make the next request wait for two commits.
+        """
+        is_idle = self.opened and self.open_batch is None and not self.flights
+        return is_idle and not self.leaves and not self._stalled_for(now_us)
 
     def tick(self, now: Instant) -> None:
-        """Do what is due: expiries, beacons, changes of in_sync, reads that waited for a lease."""
+        """Run timed work: expiries, beacons, in-sync set changes, and reads that were waiting for a lease."""
         self._wake(now)
         if self._expiry_due(now):
             self._open(now)
@@ -550,14 +591,18 @@ class Leading:
             self.node.save_commit_if_idle(now.boot_us)
 
     def _wake(self, now: Instant) -> None:
-        """After a freeze: messages could not be read meanwhile, and no hold expires for it (R3, R13)."""
+        """Detect that the process was paused, and compensate for it.
+
+        No messages could be read during the pause, so restart the members' timeouts (R3) and extend the deadlines
+        (R13).
+        """
         if now.boot_us - self._ticked_us > self.node.timing.stall_us:
             self._owe(self._stalled_for(now.boot_us), now)
-            self._judged_from_us = now.boot_us
+            self._timeouts_start_us = now.boot_us
         self._ticked_us = now.boot_us
 
     def next_due_us(self, now_us: int) -> int:
-        """Boot time at which `tick` next has something to do."""
+        """Return the boot time at which `tick` must next be called."""
         deadline = self.node.fold.next_deadline()
         if deadline is None or not self._may_expire(now_us):
             return self._next_beacon_us

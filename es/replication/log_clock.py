@@ -1,4 +1,4 @@
-"""The time that the log bears (R13): read once a batch, on the primary alone."""
+"""Log time: the timestamp that the primary, and no other node, assigns to each batch (R13)."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from es.replication.instant import Instant
 
 CLOCK_JUMP_US = 1_000_000
-"""A wall clock that moves by more than this against the boot clock is an anomaly."""
+"""A wall clock change of more than this, relative to the boot clock, is reported as a jump."""
 
 
 @dataclass(slots=True)
 class LogClock:
-    """R13: the log's time follows the boot clock from an anchor, so that a jump of the wall clock moves nothing."""
+    """A clock that starts at an anchor time and advances with the boot clock, ignoring wall clock jumps (R13)."""
 
     anchor_boot_us: int
     anchor_ts_us: int
@@ -20,19 +20,19 @@ class LogClock:
 
     @classmethod
     def start(cls, last_ts_us: int, now: Instant) -> LogClock:
-        """Anchored at the wall clock, or just after the log's last time where that is later."""
+        """Return a clock anchored at the wall clock time, or just after `last_ts_us` if that is later."""
         return cls(now.boot_us, max(last_ts_us + 1, now.wall_us), now.wall_us - now.boot_us)
 
     def ts_us(self, now: Instant) -> int:
-        """Log time at `now`."""
+        """Return the log time at `now`."""
         return self.anchor_ts_us + now.boot_us - self.anchor_boot_us
 
     def boot_us(self, ts_us: int) -> int:
-        """Boot time at which the log's time will be `ts_us`."""
+        """Return the boot time that corresponds to log time `ts_us`."""
         return ts_us - self.anchor_ts_us + self.anchor_boot_us
 
     def jump_us(self, now: Instant) -> int:
-        """How far the wall clock has moved since the last call that saw it move; 0 if it has not."""
+        """Return how far the wall clock has jumped since the last reported jump, or 0 if within CLOCK_JUMP_US."""
         jump = now.wall_us - now.boot_us - self.wall_offset_us
         if abs(jump) <= CLOCK_JUMP_US:
             return 0

@@ -1,8 +1,10 @@
-"""What servers and witness say to each other, as types, and their encoding.
+"""The messages between servers and the witness, and their wire encoding.
 
-Every message is a msgpack array. Its first element names its kind. `unpack` trusts nothing: bytes
-that are no such message raise RemoteProtocolError. Sequence numbers count events, times are
-microseconds of the sender's boot clock, hashes are SHA-256 of batch bytes.
+In the docstrings, P is the primary, B a backup and W the witness. Sequence numbers count events. Times are microseconds
+of the sender's boot clock, except for the log time `ts_us`. Hashes are the SHA-256 of an encoded batch.
+
+Each message is a msgpack array whose first element names its kind. `unpack` validates every field and raises
+RemoteProtocolError for invalid input.
 """
 
 from __future__ import annotations
@@ -19,32 +21,38 @@ from es.limits import NAME_CHARS_MAX as NAME_CHARS_MAX
 from es.unpacking import unpack_whole
 
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
-"""A node's name and when this life of it began, by both clocks."""
+"""The maximum length of a process run id, which consists of the node name and the start time on both clocks."""
 
 LAYOUT_CHARS_MAX = 1_024
-"""The names and layout numbers of a server's applications (`Fold.layout`)."""
+"""The maximum length of `Fold.layout`, which lists a server's applications and their snapshot format versions."""
 
 NUMBER_END = 1 << 53
-"""Epochs, sequence numbers and times are below this. As log time it is in the year 2255. A larger number is refused,
-because nothing could follow it."""
+"""The exclusive upper limit for epochs, sequence numbers and times. As a log time, it is in the year 2255.
+
+Larger numbers are rejected, because they could leave no room for a successor.
+"""
 
 
 class Member(NamedTuple):
-    """A data node as the register names it. A wiped disk is a new incarnation: another member."""
+    """A data node's name and incarnation, as listed in the register.
+
+    The incarnation is an id chosen when the data directory is created, so a node with a wiped disk is a new member.
+    """
 
     node: str
     incarnation: str
 
 
 ENGINE = Member("engine", "log")
-"""What holds the log where no witness is needed (es.engine). It is in sync with the server that leads."""
+"""The member that represents an external engine (`es.engine`). It is always in sync with the primary."""
 
 
 class Register(NamedTuple):
-    """The configuration that the witness keeps; every change is a compare-and-swap to `epoch` + 1.
+    """The cluster configuration stored by the witness: the epoch, its primary and the in-sync members.
 
-    `author` is the life (one start of one process) that asked for this change: only that life may act on
-    it as its own. A restarted node that took up a swap of its earlier life would resume an epoch (R6).
+    Every change is a compare-and-swap that increments `epoch`. `author` identifies the process run that requested the
+    change, and only that run may lead the epoch. Otherwise a restarted node could resume an epoch that it had started
+    before the restart (R6).
     """
 
     cluster_id: str
@@ -55,13 +63,13 @@ class Register(NamedTuple):
     author: str = ""
 
     def pack(self) -> bytes:
-        """Encoded form, for storage and for digests."""
+        """Return the encoded register, for storage and hashing."""
         packed: bytes = _pack(self)
         return packed
 
 
 class Frame(NamedTuple):
-    """Stream, P → B: one committed or uncommitted batch. Only `batch` is stored."""
+    """P → B: one batch, which may not be committed yet, and the primary's commit point. Only `batch` is stored."""
 
     cluster_id: str
     sender_epoch: int
@@ -70,7 +78,10 @@ class Frame(NamedTuple):
 
 
 class Beacon(NamedTuple):
-    """P → B, on a socket of its own: the sender leads `register.epoch` and its chain ends at `head_seq`."""
+    """P → B: a periodic liveness message, sent on its own socket.
+
+    The sender is the primary of `register.epoch`, and its log ends at `head_seq`.
+    """
 
     register: Register
     head_seq: int
@@ -81,7 +92,7 @@ class Beacon(NamedTuple):
 
 
 class Ack(NamedTuple):
-    """B → P: everything up to `durable_seq` is fsynced here, in this epoch. `hash` is that of its batch."""
+    """B → P: the backup has fsynced the log up to `durable_seq` in this epoch. `hash` is that of the last batch."""
 
     cluster_id: str
     epoch: int
@@ -91,7 +102,10 @@ class Ack(NamedTuple):
 
 
 class BeaconAck(NamedTuple):
-    """B → P: the beacon sent at `sent_us` (P's clock) arrived; `applied_seq` is folded here."""
+    """B → P: the backup received the beacon sent at `sent_us` (on P's clock), which renews the read lease (R7).
+
+    It has fsynced the log up to `durable_seq` and applied it up to `applied_seq`.
+    """
 
     cluster_id: str
     epoch: int
@@ -103,7 +117,7 @@ class BeaconAck(NamedTuple):
 
 
 class Fetch(NamedTuple):
-    """B → P: send what follows `after_seq`, where my chain has a batch ending with hash `hash`."""
+    """B → P: a request for the batches after `after_seq`, where the backup's batch has the hash `hash`."""
 
     cluster_id: str
     epoch: int
@@ -113,7 +127,7 @@ class Fetch(NamedTuple):
 
 
 class Batches(NamedTuple):
-    """P → B, answer to Fetch: our chains are equal up to `after_seq` (`hash`); these batches follow."""
+    """P → B: the reply to Fetch if both logs match up to `after_seq` and `hash`. `batches` follow that point."""
 
     cluster_id: str
     epoch: int
@@ -125,7 +139,10 @@ class Batches(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """P → B, answer to Fetch: we differ at `asked_hash`; my nearest batch end at or below there is `seq`, `hash`."""
+    """P → B: the reply to Fetch if the primary has no batch with `asked_hash` at the requested position.
+
+    `seq` and `hash` identify the primary's last batch boundary at or before that position.
+    """
 
     cluster_id: str
     epoch: int
@@ -135,8 +152,10 @@ class Mismatch(NamedTuple):
 
 
 class RolledBack(NamedTuple):
-    """P → B: `member` acknowledged up to `seq` and now asks for less (R2): its disk forgot. It must not go on
-    under this incarnation."""
+    """P → B: `member` acknowledged up to `seq` but has now fetched from an earlier position (R2).
+
+    Unless the fetch was merely delayed, its disk has lost data, and it must not continue under this incarnation.
+    """
 
     cluster_id: str
     epoch: int
@@ -145,8 +164,11 @@ class RolledBack(NamedTuple):
 
 
 class Checkpointed(NamedTuple):
-    """Any → any: a signed checkpoint (es.log.checkpoint). Its node wants it kept; to that node itself: this is what is
-    kept of you. Not for the replica or the witness's core: their shells take it."""
+    """Any → any: a signed checkpoint (`es.log.checkpoint`).
+
+    A node sends its own checkpoint to peers for safekeeping, and they send their stored copy back to it. The server and
+    witness processes handle this message, not their pure cores.
+    """
 
     cluster_id: str
     signed: bytes
@@ -170,14 +192,14 @@ class StateDigest(NamedTuple):
 
 
 class Outdated(NamedTuple):
-    """Any → a sender of an older epoch: I know of `epoch`. A hint: the receiver asks the witness."""
+    """Any → the sender of a stale message: `epoch` is newer. This is only a hint; the receiver asks the witness."""
 
     cluster_id: str
     epoch: int
 
 
 class Heartbeat(NamedTuple):
-    """Data node → W: alive, following `epoch`; answered with Registered."""
+    """Data node → W: the node is alive and its epoch is `epoch`. The reply is Registered."""
 
     cluster_id: str
     epoch: int
@@ -185,7 +207,7 @@ class Heartbeat(NamedTuple):
 
 
 class Prevote(NamedTuple):
-    """B → W: may I try to lead `epoch` + 1?"""
+    """B → W: a request for permission to attempt a takeover as primary of `epoch` + 1."""
 
     cluster_id: str
     epoch: int
@@ -193,7 +215,7 @@ class Prevote(NamedTuple):
 
 
 class Granted(NamedTuple):
-    """W → B: yes; the primary of `epoch` has been silent here too."""
+    """W → B: the prevote is granted, because the witness has not heard from the primary of `epoch` either."""
 
     cluster_id: str
     epoch: int
@@ -201,8 +223,11 @@ class Granted(NamedTuple):
 
 
 class CompareAndSwap(NamedTuple):
-    """Data node → W: if the register is still at `epoch`, replace it. `said_us` is that of the newest Registered that
-    this life of the node has heard: a swap that waited too long counts no more."""
+    """Data node → W: a request to replace the register if its epoch is still `epoch`.
+
+    `said_us` echoes the timestamp of the latest Registered that this process has received. The witness uses it to
+    reject delayed requests (R16).
+    """
 
     cluster_id: str
     epoch: int
@@ -214,8 +239,10 @@ class CompareAndSwap(NamedTuple):
 
 
 class Leaving(NamedTuple):
-    """P, B → W, P → B, B → P: `member` ends in good order, or hands over the lead. In this epoch it leads and
-    acknowledges nothing more (R11, R12)."""
+    """P → W, P → B or B → P: `member` is shutting down cleanly or handing over the primary role.
+
+    It will neither lead nor acknowledge anything more in this epoch (R11, R12).
+    """
 
     cluster_id: str
     epoch: int
@@ -223,7 +250,7 @@ class Leaving(NamedTuple):
 
 
 class Registered(NamedTuple):
-    """W → data node: the register as it is at `said_us` of W's boot clock (the answer to everything)."""
+    """W → data node: the current register, at `said_us` on W's boot clock. This is the reply to every request."""
 
     register: Register
     said_us: int
@@ -239,7 +266,10 @@ _pack = msgpack.Packer(use_bin_type=True).pack
 
 
 def sender_of(message: Message) -> str | None:
-    """The node that the message says it comes from; None if it does not say. A link knows who speaks on it."""
+    """Return the node that a message claims as its sender, or None if it names none.
+
+    The transport checks this claim against the authenticated peer.
+    """
     if isinstance(message, Beacon):
         return message.register.primary.node
     if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving):
@@ -252,49 +282,49 @@ def sender_of(message: Message) -> str | None:
 def _name(value: Any) -> str:
     if type(value) is str and 0 < len(value) <= NAME_CHARS_MAX:
         return value
-    raise ValueError("a name is expected")
+    raise ValueError("expected a name")
 
 
-def _life(value: Any) -> str:
+def _run_id(value: Any) -> str:
     if type(value) is str and len(value) <= LIFE_CHARS_MAX:
         return value
-    raise ValueError("a life is expected")
+    raise ValueError("expected a process run id")
 
 
 def _layout(value: Any) -> str:
     if type(value) is str and len(value) <= LAYOUT_CHARS_MAX:
         return value
-    raise ValueError("a layout is expected")
+    raise ValueError("expected a layout")
 
 
 def _number(value: Any) -> int:
     if type(value) is int and 0 <= value < NUMBER_END:
         return value
-    raise ValueError("a number is expected, neither negative nor beyond every other")
+    raise ValueError(f"expected an integer from 0 to {NUMBER_END - 1}")
 
 
 def _hash(value: Any) -> bytes:
     if type(value) is bytes and len(value) == HASH_BYTES:
         return value
-    raise ValueError("a hash is expected")
+    raise ValueError("expected a hash")
 
 
 def _bytes(value: Any) -> bytes:
     if type(value) is bytes:
         return value
-    raise ValueError("bytes are expected")
+    raise ValueError("expected bytes")
 
 
 def _checkpoint(value: Any) -> bytes:
     if len(_bytes(value)) <= CHECKPOINT_BYTES_MAX:
         return _bytes(value)
-    raise ValueError("a checkpoint is longer than any")
+    raise ValueError(f"the checkpoint exceeds {CHECKPOINT_BYTES_MAX} bytes")
 
 
 def _tuple(value: Any) -> tuple[Any, ...]:
     if type(value) is tuple:
         return value
-    raise ValueError("an array is expected")
+    raise ValueError("expected an array")
 
 
 def _member(value: Any) -> Member:
@@ -305,22 +335,22 @@ def _member(value: Any) -> Member:
 def _members(value: Any) -> tuple[Member, ...]:
     if len(_tuple(value)) > MEMBERS_MAX:
         raise ValueError("too many members")
-    members = tuple(_member(one) for one in value)
+    members = tuple(_member(item) for item in value)
     if list(members) != sorted(set(members)):
-        raise ValueError("members are neither sorted nor distinct")
+        raise ValueError("members must be sorted and distinct")
     return members
 
 
-def _many_bytes(value: Any) -> tuple[bytes, ...]:
+def _batch_list(value: Any) -> tuple[bytes, ...]:
     if len(_tuple(value)) > FETCH_BATCHES_MAX:
         raise ValueError("too many batches")
-    return tuple(_bytes(one) for one in value)
+    return tuple(_bytes(item) for item in value)
 
 
 def _register(value: Any) -> Register:
     cluster_id, epoch, primary, in_sync, generation, author = _tuple(value)
     checked = (_name(cluster_id), _number(epoch), _member(primary), _members(in_sync), _number(generation))
-    return Register(*checked, _life(author))
+    return Register(*checked, _run_id(author))
 
 
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
@@ -329,7 +359,7 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "ack": (Ack, (_name, _number, _member, _number, _hash)),
     "beacon-ack": (BeaconAck, (_name, _number, _member, _number, _number, _hash, _number)),
     "fetch": (Fetch, (_name, _number, _member, _number, _hash)),
-    "batches": (Batches, (_name, _number, _number, _number, _hash, _number, _many_bytes)),
+    "batches": (Batches, (_name, _number, _number, _number, _hash, _number, _batch_list)),
     "mismatch": (Mismatch, (_name, _number, _hash, _number, _hash)),
     "rolled-back": (RolledBack, (_name, _number, _member, _number)),
     "checkpointed": (Checkpointed, (_name, _checkpoint)),
@@ -338,7 +368,7 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "heartbeat": (Heartbeat, (_name, _number, _member)),
     "prevote": (Prevote, (_name, _number, _member)),
     "granted": (Granted, (_name, _number, _member)),
-    "compare-and-swap": (CompareAndSwap, (_name, _number, _member, _member, _members, _life, _number)),
+    "compare-and-swap": (CompareAndSwap, (_name, _number, _member, _member, _members, _run_id, _number)),
     "leaving": (Leaving, (_name, _number, _member)),
     "registered": (Registered, (_register, _number)),
 }
@@ -352,11 +382,11 @@ def pack(message: Message) -> bytes:
 
 
 def unpack(data: bytes) -> Message:
-    """Decode and check a message. Raises RemoteProtocolError and nothing else."""
+    """Decode and validate a message. Invalid input raises RemoteProtocolError, never any other exception."""
     try:
         kind, *fields = unpack_whole(data)
         if type(kind) is not str or kind not in _SCHEMA:
-            raise ValueError("a kind is expected")  # not named: a nest of lists cannot even be printed
+            raise ValueError("unknown message kind")  # omit the value: it may be nested too deeply to print
         message, checks = _SCHEMA[kind]
         return message(*[check(field) for check, field in zip(checks, fields, strict=True)])  # type: ignore[no-any-return]
     except (ValueError, TypeError) as error:
@@ -364,7 +394,7 @@ def unpack(data: bytes) -> Message:
 
 
 def unpack_register(data: bytes) -> Register:
-    """Decode a stored register. Raises RemoteProtocolError."""
+    """Decode a stored register. Raise RemoteProtocolError if it is invalid."""
     try:
         return _register(unpack_whole(data))
     except (ValueError, TypeError) as error:
@@ -372,5 +402,5 @@ def unpack_register(data: bytes) -> Register:
 
 
 def members(*members: Member) -> tuple[Member, ...]:
-    """The canonical form of a set of members."""
+    """Return the members in canonical form: sorted and without duplicates."""
     return tuple(sorted(set(members)))

@@ -1,4 +1,4 @@
-"""The names of the records that a node keeps beside its log's events."""
+"""The names of the metadata records that a node stores alongside its log."""
 
 from typing import Final
 

@@ -1,14 +1,17 @@
-"""A data node's protocol as a pure machine: messages, ticks and finished writes in, effects out.
+"""A data node's replication protocol as a pure state machine.
+
+The inputs are requests, messages, timer ticks and completed writes. The outputs are effects, which the shell (the
+surrounding I/O code) carries out:
 
     replica = Replica(log, machines, timing, now)
-    refusal = replica.submit(waiter, application, command, now)     requests, any number
-    effects = replica.step(message, sender, now)                    a message of a peer or the witness
-    effects = replica.persisted(serial, now)                        a write is durable
-    effects = replica.tick(now)                                     at the latest at `deadline()`
-    effects = replica.flush(now)                                    after the requests of one turn
+    refusal = replica.submit(waiter, application, command, now)     # for each client request
+    effects = replica.flush(now)                                    # after the requests of one loop iteration
+    effects = replica.step(message, sender, now)                    # for a message from a peer or the witness
+    effects = replica.persisted(serial, now)                        # when a write is durable
+    effects = replica.tick(now)                                     # no later than `deadline(now)`
 
-Roles and the moves between them stand in transitions.py; the primary's part in leading.py, the backup's
-in following.py. Here is who leads: what is learnt of the register, promises and claims (R5, R6).
+This module dispatches messages and implements leader election: adopting registers, promising an epoch and claiming it
+(R5, R6). The roles are defined in transitions.py, the primary in leading.py and the backup in following.py.
 """
 
 from __future__ import annotations
@@ -60,8 +63,11 @@ COPY_MISSING: Final = (
 
 
 class Promotion(NamedTuple):
-    """Why a node leads, or tried to last: `cause` as in EpochStarted, `silence_us` for how long no beacon had come
-    when it acted, `began_us` the boot time at which it did (R5)."""
+    """A node's latest attempt to become primary (R5).
+
+    `cause` is as in EpochStarted. `began_us` is the boot time at which the attempt began, and `silence_us` is how long
+    the previous primary had been silent by then.
+    """
 
     cause: str
     silence_us: int
@@ -69,7 +75,7 @@ class Promotion(NamedTuple):
 
 
 class Replica:
-    """One data node. Every public method is given the clocks' reading; none looks at a clock itself."""
+    """The protocol state machine of one data node. It never reads a clock; callers pass the time as `now`."""
 
     _leads_by: Callable[[DataNode, Instant, str, int, int], Leading] = Leading
     _follows_by: Callable[[DataNode, int], Following] = Following
@@ -82,17 +88,17 @@ class Replica:
         now: Instant,
         begin: Callable[[], Fold] | None = None,
     ) -> None:
-        """`begin` is as in DataNode."""
+        """Start as a backup. `begin` returns the initial application state, as in `DataNode`."""
         self.node = DataNode(log, machines, timing, now, begin)
         self.role = Role.FOLLOWING
         self.leading: Leading | None = None
         self.following: Following | None = self._follows_by(self.node, now.boot_us)
         self.started_us, self.started_wall_us = now
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
-        self._unanswered = 0
+        self._unanswered_heartbeats = 0
         self._hinted = False
-        self._asked_us = -(1 << 62)
-        self._claimed_us = -(1 << 62)
+        self._prevote_sent_us = -(1 << 62)
+        self._claim_sent_us = -(1 << 62)
         self._promise_serial = 0
         self._cause = "start"
         self._silence_us = 0
@@ -102,42 +108,44 @@ class Replica:
         self._stays_at_us = 0
         self._left_epoch: int | None = None
 
-    # -- what the shell may ask
+    # -- status
 
     @property
     def active(self) -> bool:
-        """True if this node serves: it leads and its epoch's first batch has committed."""
+        """Whether this node is serving requests: it is primary and its first batch has committed."""
         return self.role is Role.LEADING
 
     @property
     def promotion(self) -> Promotion:
-        """The last attempt to lead; the start of this process if there was none."""
+        """The latest attempt to become primary, or the process start if there has been none."""
         return Promotion(self._cause, self._silence_us, self._promoting_us)
 
     @property
     def lag_events(self) -> int:
-        """Events this node is behind what the primary said it has; 0 on the primary."""
+        """The number of events by which this node trails the primary's last reported position; 0 on the primary."""
         following = self.following
         return 0 if following is None else max(0, following.primary_head_seq - self.node.chain.head.seq)
 
     def lag_us(self, now: Instant) -> int:
-        """For how long this node has been behind; 0 on the primary."""
+        """Return how long this node has been behind the primary, or 0 if it is caught up or is the primary."""
         following = self.following
         return 0 if following is None or self.lag_events == 0 else max(0, now.boot_us - following.level_us)
 
     @property
     def has_engine(self) -> bool | None:
-        """Whether what holds the log for the servers answers (es.engine). None: they hold it themselves."""
+        """Whether the external engine (`es.engine`) is responding, or None if the cluster does not use one."""
         return None
 
     def is_in_sync(self, now: Instant) -> bool:
-        """Whether this node has what it needs to lead."""
+        """Return whether this node is in the in-sync set, and so eligible to become primary."""
         register = self.node.register
         return register is not None and self.node.me in register.in_sync
 
     def uncommitted_us(self, now: Instant) -> int:
-        """For how long the oldest batch of a primary has waited for its commit; 0 if none does, or on a backup. From
-        any thread."""
+        """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.
+
+        This method may be called from any thread.
+        """
         leading = self.leading
         try:
             return 0 if leading is None else max(0, now.boot_us - leading.flights[0].sealed_us)
@@ -145,8 +153,10 @@ class Replica:
             return 0
 
     def waits_for(self, now: Instant) -> str | None:
-        """Why this node neither leads nor follows a living primary, or leads and can commit nothing, in one sentence.
-        None: it works."""
+        """Return a sentence that explains why this node cannot make progress, or None if it can.
+
+        A node is blocked if it is a backup without a live primary, or a primary that cannot commit.
+        """
         node, following = self.node, self.following
         if self.leading is not None:
             return self._missing_copy(now)
@@ -165,39 +175,42 @@ class Replica:
         return f"only what is in sync may lead, and that is {' and '.join(names)}: bring it back"
 
     def _missing_copy(self, now: Instant) -> str | None:
-        """R3: why no batch can commit, if a member is missing and the witness cannot remove it from the register."""
+        """Return an explanation if commits wait for a member that the unreachable witness cannot remove (R3)."""
         node = self.node
         assert node.register is not None
         others = [member.node for member in node.register.in_sync if member != node.me]
-        is_held_up = self.speaks(now) and self.uncommitted_us(now) >= node.timing.grace_us
-        if not (others and is_held_up and self._is_witness_silent):
+        is_blocked = self.speaks(now) and self.uncommitted_us(now) >= node.timing.grace_us
+        if not (others and is_blocked and self._is_witness_silent):
             return None
         return COPY_MISSING.format(nodes=" and ".join(others))
 
     @property
     def _is_witness_silent(self) -> bool:
-        """Whether it has left heartbeats unanswered for `grace`, which does not pass while this process is frozen."""
-        return self._unanswered * self.node.timing.heartbeat_us > self.node.timing.grace_us
+        """Whether heartbeats have gone unanswered for `grace`. They are counted, so a process pause adds no time."""
+        return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
     @property
     def _opening(self) -> bool:
-        """Whether the register names this node as primary, but its state has not reached the end of its log yet."""
+        """Whether this node has won the epoch but is still applying its log before it can act as primary."""
         return self.role is Role.OPENING and self.leading is None
 
     def speaks(self, now: Instant) -> bool:
-        """R9: false while the disk hangs; then no heartbeat of any kind may leave this node."""
+        """Return whether this node may send heartbeats. It may not while halted or while its disk is stalled (R9)."""
         return self.role is not Role.HALTED and not self.node.stalled(now.boot_us)
 
     def deadline(self, now: Instant) -> int:
-        """Boot time (µs) at which `tick` must be called at the latest."""
+        """Return the latest boot time (µs) at which `tick` must be called."""
         due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
         return now.boot_us if self.node.lagging or self._opening else due_us
 
     # -- inputs
 
     def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
-        """Take a client's request. None: the answer comes as an effect, or never if the role is lost.
-        Otherwise a refusal, the kernel's or the application's: nothing was done."""
+        """Submit a client's request.
+
+        Return None if the reply will follow as an effect; it never does if this node loses the primary role first. Any
+        other result is a rejection by the kernel or the application, and the request had no effect.
+        """
         if self.leading is None or self.leading.leaves or self.role is Role.HALTED:
             register = self.node.register
             leader = register.primary.node if register is not None and register.primary != self.node.me else None
@@ -205,13 +218,13 @@ class Replica:
         return self.leading.submit(waiter, application, command, now)
 
     def flush(self, now: Instant) -> list[Effect]:
-        """A turn ends: send and store what was submitted."""
+        """Seal the submitted requests into a batch if possible. Call this at the end of each loop iteration."""
         if self.leading is not None and self.leading.open_batch is not None:
             self.leading.flush(now)
         return self._effects() if self.node.out else []
 
     def persisted(self, serial: int, now: Instant) -> list[Effect]:
-        """Every `Persist` up to `serial` is durable."""
+        """Handle the completion of every `Persist` effect up to `serial`."""
         self.node.persisted(serial)
         if self.role is Role.PROMISING and serial >= self._promise_serial:
             self._claim("the promise is durable", now)
@@ -226,12 +239,15 @@ class Replica:
         return self._effects()
 
     def leave(self, now: Instant, *, ends: bool = False) -> list[Effect]:
-        """Leave in good order: a primary hands the lead over (R11), and commits do not wait for a backup that `ends`
-        (R12). Go on as before until `has_left`."""
+        """Start a graceful handover or shutdown.
+
+        A primary hands over to a backup (R11). If `ends` is true, the process is about to exit, and a backup tells the
+        primary to stop waiting for it (R12). Keep driving the replica until `has_left` returns True.
+        """
         node, register, following = self.node, self.node.register, self.following
         self._ends, self._left_epoch = ends, None
         if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
-            return []  # no commit waits for this node, or no other one could lead
+            return []  # commits do not wait for this node, or no other node could take over
         if self.leading is not None:
             self._stays_at_us = now.boot_us + node.timing.lease_us
             self._leaves_until_us = self._stays_at_us + node.timing.grace_us
@@ -242,20 +258,20 @@ class Replica:
         return self._effects()
 
     def has_left(self, now: Instant) -> bool:
-        """Whether nothing more comes of `leave`: another epoch has begun without this node, or none could in time."""
+        """Return whether `leave` has finished: a later epoch has started, it timed out, or there was nothing to do."""
         until_us = self._leaves_until_us
         left_epoch = self._left_epoch
         is_replaced = self.leading is None and left_epoch is not None and self.node.epoch > left_epoch
         return until_us is None or now.boot_us >= until_us or is_replaced
 
     def stop(self, now: Instant) -> list[Effect]:
-        """The process ends in good order: store the commit point, for readers of the log."""
+        """Persist the commit point before a clean exit, so that readers of the log see all committed events."""
         if self.role is not Role.HALTED:
             self.node.save_commit(now.boot_us)
         return self._effects()
 
     def step(self, message: Message, sender: str, now: Instant) -> list[Effect]:
-        """Take a message of the node `sender`, or of WITNESS. Whatever does not fit is ignored by name."""
+        """Handle a message from node `sender` or from WITNESS. Invalid or stale messages are counted and ignored."""
         if self.role is Role.HALTED:
             return []
         try:
@@ -267,7 +283,7 @@ class Replica:
         return self._effects()
 
     def tick(self, now: Instant) -> list[Effect]:
-        """Do what is due."""
+        """Run timed work: heartbeats, the current role's timers, and takeover if the primary is silent."""
         if self.role is Role.HALTED:
             return []
         now_us = now.boot_us
@@ -332,8 +348,11 @@ class Replica:
         return True
 
     def _follows(self, epoch: int, sender: str) -> Following | None:
-        """R2: nothing of an epoch below `promised` counts, answers to FETCH included, and only its primary says what
-        is in an epoch."""
+        """Return the backup role if a message from `sender` in `epoch` should be accepted, or None.
+
+        Only the current epoch's primary is accepted. Messages from an epoch below `promised` are ignored, including
+        replies to Fetch (R2).
+        """
         if epoch < self.node.promised:
             self.node.ignore("stale epoch")
         elif epoch > self.node.epoch:
@@ -347,7 +366,8 @@ class Replica:
         return None
 
     def _leads(self, epoch: int) -> Leading | None:
-        """R1: an acknowledgement counts in its own epoch only."""
+        """Return the primary role if this node leads `epoch`, or None. Acknowledgements count only in their epoch (R1).
+        """
         if self.leading is None:
             self.node.ignore("not leading")
         elif epoch != self.node.epoch:
@@ -393,28 +413,35 @@ class Replica:
             self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
 
     def _believes(self, sender: str, now: Instant) -> bool:
-        """R15: whether a node may name itself primary of a newer epoch with no word of the witness, which is silent.
-        Then a follower goes on with its primary, or follows any node once its primary is silent, too. The node that
-        the register names as primary waits for the witness: without it, no other node counts it in."""
+        """Return whether to accept the claim of `sender` to lead a newer epoch without asking the witness (R15).
+
+        This is allowed only while the witness is silent. A backup then trusts its current primary, or any node if that
+        primary is silent too. A node that its register names as primary always waits for the witness, without which no
+        other node can add it to the in-sync set.
+        """
         node, following = self.node, self.following
         if following is None or (node.register is not None and following.primary is None):
             return False
-        is_led = sender == following.primary or following.silent_us(now.boot_us) >= node.timing.grace_us
-        return is_led and self._is_witness_silent
+        is_plausible = sender == following.primary or following.silent_us(now.boot_us) >= node.timing.grace_us
+        return is_plausible and self._is_witness_silent
 
-    def _on_rolled_back(self, told: RolledBack) -> None:
-        """R2: stop. As a member in sync, this node could become primary without events that were counted as durable
-        here."""
-        if told.member == self.node.me and told.seq > self.node.chain.durable.seq:
-            self._halt("ROLLED_BACK", f"this disk acknowledged up to {told.seq} and has forgotten part of it")
+    def _on_rolled_back(self, notice: RolledBack) -> None:
+        """Halt if this node's disk has lost events that it acknowledged (R2).
+
+        Otherwise, as an in-sync member, it could become primary without those events.
+        """
+        if notice.member == self.node.me and notice.seq > self.node.chain.durable.seq:
+            self._halt("ROLLED_BACK", f"this disk acknowledged up to {notice.seq} and has forgotten part of it")
         else:
             self.node.ignore("rolled back no longer")
 
-    # -- leaving in good order
+    # -- handover and shutdown
 
     def _hand_over(self, now: Instant) -> None:
-        """R11: once another node has everything, the witness is told. Without its answer within `lease` this node goes
-        on as primary."""
+        """Notify the witness once a successor has the whole log (R11).
+
+        Cancel the handover if it has not completed within `lease`, or if no other member is in sync.
+        """
         leading, node = self.leading, self.node
         if leading is None or not leading.leaves:
             return
@@ -427,7 +454,7 @@ class Replica:
             node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
     def _step_down(self, heir: str, now: Instant) -> None:
-        """R11: lead no more, and only then tell the heir: it takes over without waiting for any lease."""
+        """Stop leading, then notify the successor. The order matters: it does not wait for leases to expire (R11)."""
         node = self.node
         self._move("the lead was handed over")
         self.leading = None
@@ -436,9 +463,11 @@ class Replica:
         self._tell_leaving(heir)
 
     def _awaits_heir(self, now: Instant) -> bool:
-        """R11: whether this node has said that it leaves the lead of this epoch. Until `grace` has passed it does not
-        claim it back, and the witness hears nothing that it would take for a sign of life. A node that ends never
-        claims it back: it would be counted in alone."""
+        """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
+
+        Meanwhile it sends no heartbeats, so the witness considers it silent. It may reclaim the primary role after
+        `grace`, unless it is shutting down: it would then exit as the only in-sync member.
+        """
         node, following = self.node, self.following
         if self._left_epoch != node.epoch or (following is not None and following.primary is not None):
             return False
@@ -451,7 +480,7 @@ class Replica:
         node.has_left = self._ends
 
     def _on_leaving(self, leaving: Leaving, sender: str, now: Instant) -> None:
-        """Only what a node says of itself, and of this epoch, counts."""
+        """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
         node = self.node
         if leaving.member.node != sender:
             node.ignore("malformed")
@@ -462,26 +491,27 @@ class Replica:
             following.is_left = True
             self._seek(now)
 
-    # -- who leads
+    # -- leader election
 
     def _beat_if_due(self, now: Instant) -> None:
-        """Heartbeats go with what is done at each beacon, and wake no process for themselves."""
+        """Send a heartbeat if one is due. Heartbeats share the beacons' wake-ups instead of having their own timer."""
         timing = self.node.timing
         if now.boot_us < self._next_heartbeat_us:
             return
         self._next_heartbeat_us = now.boot_us + timing.heartbeat_us - timing.beacon_us // 2
         self._hinted = False
         if not self._awaits_heir(now):
-            self._unanswered += 1
+            self._unanswered_heartbeats += 1
             self._beat(now)
 
     def _beat(self, now: Instant) -> None:
-        """Tell the witness that this node lives; it answers with the register."""
+        """Send a heartbeat to the witness, which replies with the current register."""
         if self.speaks(now):
             self.node.tell_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _hint(self, epoch: int, now: Instant) -> None:
-        """R15: a peer says that there is a newer epoch. Ask the witness at once, but once a heartbeat at most."""
+        """Query the witness immediately when a peer reports a newer epoch, at most once per heartbeat interval (R15).
+        """
         if epoch > self.node.epoch and not self._hinted:
             self._hinted = True
             self._beat(now)
@@ -493,7 +523,7 @@ class Replica:
         if known is not None and register.epoch == known.epoch and register != known:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
             return
-        self._unanswered = 0
+        self._unanswered_heartbeats = 0
         node.witness_said_us = registered.said_us
         self._learn(register, now)
         if self.leading is not None and self.leading.heir is not None and self._left_epoch == node.epoch:
@@ -502,7 +532,7 @@ class Replica:
             self._seek(now)
 
     def _learn(self, register: Register, now: Instant) -> None:
-        """Adopt a newer configuration, and the role that follows from it."""
+        """Adopt `register` if it is newer, and switch to the role that it implies."""
         node = self.node
         if register.epoch <= node.epoch:
             return
@@ -523,7 +553,7 @@ class Replica:
             self.following = self._follows_by(node, now.boot_us)
 
     def _seek(self, now: Instant) -> None:
-        """R5 and R6: try to lead if no other node seems to."""
+        """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
         node, now_us, following = self.node, now.boot_us, self.following
         register = node.register
         if following is None or register is None or node.me not in register.in_sync or not self.speaks(now):
@@ -536,11 +566,11 @@ class Replica:
             self._cause, self._silence_us, self._promoting_us = "start", 0, now_us
             self._claim("the register names this node, which restarted", now)
         elif self.role is Role.FOLLOWING and following.silent_us(now_us) >= node.timing.grace_us:
-            self._ask(now_us)
+            self._send_prevote(now_us)
 
-    def _ask(self, now_us: int) -> None:
-        if now_us - self._asked_us >= self.node.timing.beacon_us:
-            self._asked_us = now_us
+    def _send_prevote(self, now_us: int) -> None:
+        if now_us - self._prevote_sent_us >= self.node.timing.beacon_us:
+            self._prevote_sent_us = now_us
             self.node.tell_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _on_granted(self, granted: Granted, now: Instant) -> None:
@@ -563,19 +593,21 @@ class Replica:
 
     def _claim(self, reason: str, now: Instant) -> None:
         self._move(reason)
-        self._claimed_us = -(1 << 62)
+        self._claim_sent_us = -(1 << 62)
         self._send_claim(now.boot_us)
 
     def _send_claim(self, now_us: int) -> None:
-        """Send the claim again until a higher epoch is learnt. The witness may not have heard it, or its answer was
-        lost."""
+        """Send the compare-and-swap that makes this node primary.
+
+        The request or its reply may be lost, so it is repeated every two beacon intervals until the epoch advances.
+        """
         node = self.node
-        if now_us - self._claimed_us >= 2 * node.timing.beacon_us:
-            self._claimed_us = now_us
+        if now_us - self._claim_sent_us >= 2 * node.timing.beacon_us:
+            self._claim_sent_us = now_us
             node.swap(node.me, members(node.me))
 
     def _open(self, now: Instant) -> None:
-        """Begin the epoch once the state stands at the head of our log, all of which we keep (R5)."""
+        """Start acting as primary once the whole local log, including uncommitted batches, has been applied (R5)."""
         node = self.node
         if self.leading is None and node.fold_up_to(node.chain.head.seq):
             self.leading = self._leads_by(node, now, self._cause, self._silence_us, self._promoting_us)

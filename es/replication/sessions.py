@@ -1,7 +1,7 @@
-"""Exactly once: what must be remembered of finished transactions (A10).
+"""The results of finished transactions, kept so that a retried request takes effect exactly once (A10).
 
-A session is remembered until its scope is closed and never evicted before. A table may hold a million
-of them, so a key and a value are opaque bytes and nothing else is kept for one.
+A session is the stored result of one transaction. It is never evicted before its scope is closed. A table may hold a
+million sessions, so each consists only of an opaque key and an opaque value.
 """
 
 from __future__ import annotations
@@ -12,9 +12,10 @@ from es.codec import Plain
 
 
 class SessionTable:
-    """Scope -> keys, key -> value. A key belongs to one scope; a key is unique among all of them.
+    """A map from transaction keys to results, grouped into scopes that are deleted as a whole.
 
-    The table records and cannot refuse: how much is too much is for the application's decision before.
+    Each key belongs to one scope and is unique across all scopes. The table enforces no size limit; the application
+    must check its limits when it decides a command.
     """
 
     __slots__ = ("_keys", "_values")
@@ -24,45 +25,45 @@ class SessionTable:
         self._values: dict[bytes, bytes] = {}
 
     def __len__(self) -> int:
-        """Sessions remembered, in all scopes."""
+        """Return the number of sessions in all scopes."""
         return len(self._values)
 
     def open_scope(self, scope: int) -> None:
-        """Begin a scope; its number was never open before."""
+        """Create an empty scope. Its number must not have been used before."""
         assert scope not in self._keys, f"scope {scope} is open already"
         self._keys[scope] = []
 
     def close_scope(self, scope: int) -> int:
-        """Forget a scope and every session in it; give their number."""
+        """Delete a scope and its sessions, and return the number of sessions deleted."""
         keys = self._keys.pop(scope)
         for key in keys:
             del self._values[key]
         return len(keys)
 
     def get(self, key: bytes) -> bytes | None:
-        """What is remembered under `key`, or None."""
+        """Return the value stored under `key`, or None."""
         return self._values.get(key)
 
     def add(self, scope: int, key: bytes, value: bytes) -> None:
-        """Remember a finished transaction. A second one under the same key is a broken invariant (I5)."""
+        """Store the result of a finished transaction. The key must be new (I5)."""
         assert key not in self._values, "a transaction has ended twice"
         self._keys[scope].append(key)
         self._values[key] = value
 
     def replace(self, key: bytes, value: bytes) -> None:
-        """Change what is remembered under a known key; its scope stays."""
-        assert key in self._values, "an unknown transaction cannot change"
+        """Replace the value of an existing key, which stays in its scope."""
+        assert key in self._values, "cannot replace the result of an unknown transaction"
         self._values[key] = value
 
     def to_plain(self) -> Plain:
-        """((scope, ((key, value) …)) …), both levels sorted: equal for equal content."""
+        """Return `((scope, ((key, value), ...)), ...)`, sorted at both levels so that equal tables compare equal."""
         return tuple(
             (scope, tuple((key, self._values[key]) for key in sorted(keys)))
             for scope, keys in sorted(self._keys.items())
         )
 
     def restore(self, plain: Any) -> None:
-        """Take over what `to_plain` gave."""
+        """Load the sessions returned by `to_plain`."""
         for scope, sessions in plain:
             self._keys[scope] = [key for key, _ in sessions]
             self._values.update(sessions)

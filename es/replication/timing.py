@@ -1,4 +1,4 @@
-"""The protocol's intervals and how they must relate. Safety never depends on them, except R7's lease."""
+"""The protocol's intervals and the constraints between them. Only the read lease (R7) affects safety."""
 
 from __future__ import annotations
 
@@ -7,14 +7,17 @@ from typing import NamedTuple
 
 
 class Order(NamedTuple):
-    """One interval must be shorter than another, or (`equal_allowed`) not longer. Names bear no unit."""
+    """The constraint that interval `lesser` is shorter than `greater`, or equal to it if `equal_allowed`.
+
+    The interval names have no unit suffix.
+    """
 
     lesser: str
     greater: str
     equal_allowed: bool = False
 
     def holds(self, lesser: int, greater: int) -> bool:
-        """Whether two values in one unit keep this order."""
+        """Return whether two values in the same unit satisfy the constraint."""
         return lesser < greater or (self.equal_allowed and lesser == greater)
 
 
@@ -26,12 +29,12 @@ ORDERS = (
     Order("shrink", "grace", equal_allowed=True),
     Order("stall", "grace"),
 )
-"""What every set of intervals must keep, whatever unit it is written in."""
+"""The constraints that every timing configuration must satisfy, in any unit."""
 
 
 @dataclass(slots=True, frozen=True)
 class Timing:
-    """Intervals in microseconds. Raises ValueError with one sentence if they contradict each other."""
+    """The protocol's intervals in microseconds. Raises ValueError if they violate `ORDERS`."""
 
     beacon_us: int = 50_000
     lease_us: int = 300_000
@@ -52,7 +55,10 @@ class Timing:
 
     @property
     def heartbeat_us(self) -> int:
-        """Interval of heartbeats to the witness. If possible, `grace` has at least four of them."""
+        """The interval between heartbeats to the witness.
+
+        It is two beacon intervals, or one if fewer than four heartbeats would otherwise fit in `grace`.
+        """
         return self.beacon_us if 8 * self.beacon_us > self.grace_us else 2 * self.beacon_us
 
 
@@ -61,4 +67,4 @@ def _named(interval: str, value_us: int) -> str:
 
 
 SLOW = Timing(beacon_us=100_000, lease_us=800_000, stall_us=800_000, shrink_us=1_000_000, grace_us=1_500_000)
-"""For tests that do not measure takeover, on machines that pause."""
+"""Longer intervals for tests that do not measure failover time and may run on machines that pause."""

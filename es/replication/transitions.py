@@ -1,4 +1,4 @@
-"""Roles of a data node, and every move between them, as a table with reasons."""
+"""The roles of a data node, and the table of allowed transitions by current role and reason."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ from enum import Enum
 
 
 class Role(Enum):
-    """What a data node does at this moment."""
+    """The current role of a data node."""
 
     FOLLOWING = "following"
-    """Stores what a primary sends, or waits to hear who leads."""
+    """A backup: it stores the primary's batches, or waits to learn which node is primary."""
     PROMISING = "promising"
-    """The witness agreed that the primary is silent; the promise to leave its epoch is being fsynced."""
+    """The witness has granted the prevote, and the node is fsyncing its promise to stop following the old epoch."""
     CLAIMING = "claiming"
-    """A compare-and-swap that would make this node primary is with the witness."""
+    """The node has sent the witness a compare-and-swap to become primary and is waiting for the result."""
     OPENING = "opening"
-    """Primary of a new epoch; serves nothing until its first batch has committed."""
+    """The primary of a new epoch. It answers no request until its first batch has committed."""
     LEADING = "leading"
-    """Primary, serving."""
+    """The primary, serving requests."""
     HALTED = "halted"
-    """Has reported why it stopped, and sends nothing more."""
+    """The node has reported a fatal error and sends no more messages."""
 
 
 TRANSITIONS: dict[tuple[Role, str], Role] = {

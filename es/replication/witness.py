@@ -1,9 +1,11 @@
-"""The witness: keeper of the register, judge of silence. It stores nothing else and decides nothing else.
+"""The witness as a pure state machine: it stores the register and arbitrates failover.
 
-    keeper = Witness(stored_register, timing, now_us, names)
-    for effect in keeper.step(message, now_us): ...
+The register holds the epoch, the primary and the in-sync members. The witness stores no events.
 
-The shell's duty: a `Save` is durable before the effects after it are carried out, and a `Halt` ends the process.
+    witness = Witness(stored_register, timing, now_us, names)
+    for effect in witness.step(message, now_us): ...
+
+The shell must make a `Save` durable before it carries out later effects, and must end the process on `Halt`.
 """
 
 from __future__ import annotations
@@ -39,7 +41,7 @@ WitnessWhy: TypeAlias = Literal[
     "swap that waited",
 ]  # fmt: skip
 WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
-"""Every reason for which the witness refuses or drops a message."""
+"""All reasons for which the witness rejects or ignores a message. They are used as metric labels."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -51,7 +53,7 @@ class Save:
 
 @dataclass(slots=True, frozen=True)
 class Reply:
-    """Answer the node that asked."""
+    """Send `message` to the requesting node."""
 
     node: str
     message: Message
@@ -61,7 +63,10 @@ WitnessEffect: TypeAlias = Save | Reply | Halt
 
 
 class Witness:
-    """`register` is None in an empty witness, which grants nothing (R10). `names` are the cluster's data nodes."""
+    """Answer the heartbeats, prevotes and compare-and-swap requests of the data nodes listed in `names`.
+
+    If `register` is None, the witness has lost its state and ignores every message (R10).
+    """
 
     def __init__(self, register: Register | None, timing: Timing, now_us: int, names: Collection[str]) -> None:
         self.register = register
@@ -73,7 +78,7 @@ class Witness:
         self.changes = 0
 
     def step(self, message: Message, now_us: int) -> list[WitnessEffect]:
-        """Take a message of a data node. The answer is always the register as it is then."""
+        """Handle a message from a data node and return the effects. Every valid request gets the current register."""
         register = self.register
         if register is None:
             return self._ignore("empty witness")
@@ -90,20 +95,20 @@ class Witness:
         elif isinstance(message, CompareAndSwap):
             effects += self._compare_and_swap(message, register, now_us)
         elif isinstance(message, Leaving) and message.epoch == register.epoch and message.member in self.heard_us:
-            self.heard_us[message.member] = now_us - self.timing.grace_us  # silent, until it speaks again (R11)
+            self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
         assert self.register is not None
         return [*effects, Reply(message.member.node, Registered(self.register, now_us))]
 
     def _hear(self, member: Member, now_us: int) -> None:
-        """Remember only members that the register names, so that others cannot fill the table."""
+        """Record when `member` was last seen. Only members in the register are tracked, which bounds the table."""
         assert self.register is not None
         known = {self.register.primary, *self.register.in_sync}
-        self.heard_us = {one: at_us for one, at_us in self.heard_us.items() if one in known}
+        self.heard_us = {peer: at_us for peer, at_us in self.heard_us.items() if peer in known}
         if member in known:
             self.heard_us[member] = now_us
 
     def _prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
-        """R5: yes if the asker is in sync and the primary has been silent here for `grace`, too."""
+        """Grant the prevote if the sender is an in-sync backup and the primary has been silent for `grace` (R5)."""
         refusal: WitnessWhy | None = (
             "prevote for another epoch" if prevote.epoch != register.epoch
             else "prevote of a node not in sync" if prevote.member not in register.in_sync
@@ -116,21 +121,24 @@ class Witness:
         return [Reply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
     def _lives(self, primary: Member, now_us: int) -> bool:
-        """Whether it may be alive. A witness that has just started cannot tell how long it has been silent."""
+        """Return whether the primary may be alive. After a restart, the witness assumes so for `grace`."""
         heard_us = max(self.started_us, self.heard_us.get(primary, self.started_us))
         return now_us - heard_us < self.timing.grace_us
 
     def _compare_and_swap(self, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
-        """Epoch by epoch. Only a member in sync may change the register, to one with itself as primary, and only what
-        it says after it has heard this witness, within `grace`: a swap that waited longer may be that of a node which
-        has since gone, with its disk (R16). A backup takes over from whom this witness does not hear either (R5)."""
+        """Replace the register and increment its epoch, if the request is valid.
+
+        The sender must be in sync and name itself as primary. The request must echo a witness timestamp less than
+        `grace` old, because a delayed request could come from a node that has since lost its disk (R16). A backup may
+        take over only if the primary has been silent toward the witness too (R5).
+        """
         is_takeover = swap.member != register.primary
         refusal: WitnessWhy | None = (
             "swap of another epoch" if swap.epoch != register.epoch
             else "swap of a node not in sync" if swap.member not in register.in_sync
             else "swap for another primary" if swap.primary != swap.member
             else "swap without its primary in sync" if swap.primary not in swap.in_sync
-            else "swap that counts in a stranger" if not {one.node for one in swap.in_sync} <= self.names
+            else "swap that counts in a stranger" if not {peer.node for peer in swap.in_sync} <= self.names
             else "swap that waited" if not 0 <= now_us - swap.said_us < self.timing.grace_us
             else "swap while the primary lives" if is_takeover and self._lives(register.primary, now_us)
             else None
@@ -154,8 +162,11 @@ class Witness:
 
 
 def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
-    """R17: each epoch was durable here before a node could learn of it. So this register is not the newest, and what it
-    would grant may have been granted to another node before."""
+    """Return the Halt for a witness whose register is older than an epoch that a server knows (R17).
+
+    The witness stores each epoch before any node can learn of it, so its storage must have been rolled back. Continuing
+    could grant the same epoch twice.
+    """
     return Halt(
         "ROLLED_BACK",
         f"server {message.member.node} knows epoch {message.epoch}, and this register is of epoch {register.epoch}: it "
@@ -164,40 +175,46 @@ def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSw
 
 
 class Known(NamedTuple):
-    """What the disk of a data node knows: its register, and the one that it may have proposed to count a member in."""
+    """The registers stored on a data node's disk: the last one adopted, and the last one proposed to add a member."""
 
     register: Register | None
     proposed: Register | None
 
 
 def known_by(log: EventLog) -> tuple[Member, Known]:
-    """The data node that a log belongs to, and what it knows."""
+    """Return the member that owns `log`, and the registers stored in it."""
     records = (log.record(name) for name in (REGISTER, PROPOSED))
     known = Known(*(None if record is None else unpack_register(record) for record in records))
     return Member(log.identity.node, log.identity.incarnation), known
 
 
 def newest_known(known: Iterable[Known]) -> Register | None:
-    """The newest register that any of these has stored."""
-    registers = (one.register for one in known if one.register is not None)
+    """Return the adopted register with the highest epoch among `known`, or None."""
+    registers = (disk.register for disk in known if disk.register is not None)
     return max(registers, key=lambda register: register.epoch, default=None)
 
 
 def may_have_changed(known: Collection[Known]) -> set[Member]:
-    """R10: the members that may have changed the newest known register: those in sync by it, and those that one of
-    these nodes may have proposed to count in since."""
+    """Return the members that could have replaced the newest known register (R10).
+
+    These are its in-sync members, plus those of any proposed register with a higher epoch.
+    """
     newest = newest_known(known)
     if newest is None:
         return set()
-    proposed = (one.proposed for one in known if one.proposed is not None and one.proposed.epoch > newest.epoch)
+    proposed = (disk.proposed for disk in known if disk.proposed is not None and disk.proposed.epoch > newest.epoch)
     return {member for register in (newest, *proposed) for member in register.in_sync}
 
 
 def seeded(known: Collection[Register]) -> Register:
-    """R10: the first register of a witness that lost its own, from those that data nodes know, and its old one if there
-    is any. All that may have changed the newest must be among those nodes: no node has acted on a register that none of
-    them has stored. It begins a new epoch, so that no message of the lost witness counts here. Raises
-    ValueError if two registers of one epoch differ: then there were two histories."""
+    """Return the initial register for a witness that has lost its own (R10).
+
+    `known` holds the data nodes' registers, and the witness's old one if available. It must include the register of
+    every member in `may_have_changed`, which ensures that no node has acted on a newer one. The result starts a new
+    epoch, so that messages from the lost witness have no effect.
+
+    Raise ValueError if two registers of the newest epoch differ, which means that the history has forked.
+    """
     newest = max(known, key=lambda register: register.epoch)
     if any(register.epoch == newest.epoch and register != newest for register in known):
         raise ValueError(f"there are two registers of epoch {newest.epoch}")

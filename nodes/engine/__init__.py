@@ -1,1 +1,1 @@
-"""A stream of NATS JetStream that holds the log for the servers."""
+"""The NATS JetStream engine, which stores the replicated log in a stream."""

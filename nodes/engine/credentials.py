@@ -1,4 +1,4 @@
-"""A file of credentials as NATS's tools write it: a user's JWT, and the seed of the key that proves it."""
+"""Read a NATS credentials file, which contains a user JWT and the seed of the user's signing key."""
 
 from __future__ import annotations
 
@@ -14,17 +14,20 @@ from nodes.config.cluster import ConfigError
 
 _SECTION: Final = re.compile(r"-----BEGIN NATS USER JWT-+\s+(\S+).*-----BEGIN USER NKEY SEED-+\s+(\S+)", re.DOTALL)
 _SEED: Final = slice(2, 34)
-"""Between two bytes for the kind of key, and two for a checksum."""
+"""The key bytes of a decoded seed, between a two-byte type prefix and a two-byte checksum."""
 
 
 def read_credentials(path: Path) -> dict[str, Callable[..., Any]]:
-    """What `nats.connect` needs to sign in. Raises ConfigError."""
+    """Return the `nats.connect` arguments that authenticate with the credentials in `path`.
+
+    Raise ConfigError if the file is unreadable or invalid.
+    """
     try:
         found = _SECTION.search(path.read_text(encoding="ascii"))
     except (OSError, UnicodeError) as error:
         raise ConfigError("engine.credentials", f"{path}: {getattr(error, 'strerror', error)}") from None
     if found is None:
-        raise ConfigError("engine.credentials", f"{path} is no file of credentials as `nsc` writes it")
+        raise ConfigError("engine.credentials", f"{path} is not a NATS credentials file; create one with `nsc`")
     jwt, seed = found.groups()
     try:
         key = Ed25519PrivateKey.from_private_bytes(b32decode(seed + "=" * (-len(seed) % 8))[_SEED])

@@ -1,7 +1,7 @@
-"""A server's link to the stream that holds its log, and through NATS to the other servers.
+"""A server's connection to the JetStream stream that stores its log, and through NATS to the other servers.
 
-It takes the place of nodes.replication.links.Links, and answers the replica as es.engine.replica says. A thread of its
-own speaks with NATS.
+It replaces `nodes.replication.links.Links` and implements the engine protocol described in `es.engine.replica`. The
+NATS client runs in a background thread.
 """
 
 from __future__ import annotations
@@ -29,14 +29,17 @@ from nodes.process.loop import Sources
 
 PAUSE_S: Final = 0.02
 TO_ALL: Final = "beacon"
-NO_STREAM: Final = "NATS has no stream {!r}: `aulario engine fill` makes it"
+NO_STREAM: Final = "NATS has no stream {!r}: create it with `aulario engine fill`"
 
 Answer = TypeVar("Answer")
 
 
 class JetStream:
-    """`deliver(message, sender, now)` takes what arrives, in the loop. The loop ends with a ConfigError if this server
-    may not speak to the stream, or if the stream could lose events."""
+    """Carry out an `EngineReplica`'s network effects through NATS.
+
+    `deliver(message, sender, now)` is called in the server's event loop for each incoming message. The loop ends with
+    ConfigError if NATS denies this server access to the stream, or if the stream's settings could lose events.
+    """
 
     def __init__(
         self,
@@ -57,151 +60,154 @@ class JetStream:
         self._was_connected = False
         self.open()
 
-    # -- in the loop
+    # -- called in the server's event loop
 
     def open(self) -> None:
-        """Connect: anew after `close`."""
-        self._heard: deque[tuple[Message, str] | Exception] = deque()
-        self._heard_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
-        self._loop.register(self._heard_fd, self._on_heard)
+        """Start the background thread and connect to NATS. This may be called again after `close`."""
+        self._inbox: deque[tuple[Message, str] | Exception] = deque()
+        self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self._loop.register(self._inbox_fd, self._drain_inbox)
         self._stream = Stream(self._engine, self._name, self._on_error)
-        self._place, self._is_checked = START, False
-        self._asked: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
+        self._place, self._is_place_verified = START, False
+        self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
         self._thread_loop = asyncio.new_event_loop()
-        self._life = self._thread_loop.create_task(self._live())
+        self._main_task = self._thread_loop.create_task(self._main())
         self._thread = Thread(target=self._run, name="nats", daemon=True)
         self._thread.start()
 
     def tick(self, now: Instant) -> None:
-        """Let the replica say why it waits. Call this some times a second."""
+        """Pass the current NATS error, if any, to the replica's status. Call this several times per second."""
         self._replica.trouble = self._trouble
 
     def publish(self, effect: Publish) -> None:
-        """Append a batch."""
-        self._thread_loop.call_soon_threadsafe(self._asked.put_nowait, effect.frame)
+        """Queue a batch to be appended to the stream."""
+        self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.frame)
 
     def emit(self, effect: Emit) -> None:
         """Send a beacon to the other servers."""
-        self._say(TO_ALL, effect.beacon)
+        self._send_soon(TO_ALL, effect.beacon)
 
     def tell(self, effect: Tell) -> None:
-        """Ask the engine, or send to other servers."""
+        """Queue a fetch from the stream, or send any other message to one or all of the other servers."""
         if isinstance(effect.message, Fetch):
-            self._thread_loop.call_soon_threadsafe(self._asked.put_nowait, effect.message)
+            self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.message)
         elif effect.node != WITNESS:
-            self._say(TO_ALL if effect.node == ENGINE.node else f"to.{effect.node}", effect.message)
+            self._send_soon(TO_ALL if effect.node == ENGINE.node else f"to.{effect.node}", effect.message)
 
     def close(self) -> None:
-        """Send what waits, and disconnect."""
-        self._thread_loop.call_soon_threadsafe(self._life.cancel)
+        """Flush outgoing messages, disconnect and stop the background thread."""
+        self._thread_loop.call_soon_threadsafe(self._main_task.cancel)
         self._thread.join()
         self._thread_loop.close()
-        self._loop.unregister(self._heard_fd)
-        os.close(self._heard_fd)
+        self._loop.unregister(self._inbox_fd)
+        os.close(self._inbox_fd)
 
-    def _say(self, subject: str, message: Message) -> None:
+    def _send_soon(self, subject: str, message: Message) -> None:
         sending = self._send(f"{self._engine.stream}.{subject}", pack(message))
         asyncio.run_coroutine_threadsafe(sending, self._thread_loop)
 
-    def _on_heard(self, _: Instant) -> None:
-        os.eventfd_read(self._heard_fd)
-        now = self._loop.clock()  # a beacon must not count as heard before it was sent
-        while self._heard:
-            heard = self._heard.popleft()
-            if isinstance(heard, Exception):
-                raise heard
-            self._deliver(*heard, now)
+    def _drain_inbox(self, _: Instant) -> None:
+        os.eventfd_read(self._inbox_fd)
+        now = self._loop.clock()  # read the clock again, so that no beacon is received before it was sent
+        while self._inbox:
+            item = self._inbox.popleft()
+            if isinstance(item, Exception):
+                raise item
+            self._deliver(*item, now)
 
-    # -- in the thread
+    # -- called in the background thread
 
     def _run(self) -> None:
         try:
-            self._thread_loop.run_until_complete(self._life)
+            self._thread_loop.run_until_complete(self._main_task)
         except asyncio.CancelledError:
             pass
-        except Exception as error:  # noqa: BLE001 - the server's own loop raises it
-            self._hear(error)
-        self._thread_loop.run_until_complete(self._end())
+        except Exception as error:  # noqa: BLE001 - re-raised in the server's event loop
+            self._post(error)
+        self._thread_loop.run_until_complete(self._shut_down())
 
-    async def _live(self) -> None:
+    async def _main(self) -> None:
         await self._stream.connect(self._on_reconnected)
         self._was_connected = True
         for subject in (TO_ALL, f"to.{self._name}"):
-            await self._stream.nats.subscribe(f"{self._engine.stream}.{subject}", cb=self._on_said)
+            await self._stream.nats.subscribe(f"{self._engine.stream}.{subject}", cb=self._on_peer_message)
         try:
-            await self._answer_all()
+            await self._serve_requests()
         except RemoteProtocolError as error:
-            why = f"the stream {self._engine.stream!r} has a message that is no batch of events: {error}"
+            why = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
             raise ConfigError("engine.stream", why) from None
 
-    async def _end(self) -> None:
+    async def _shut_down(self) -> None:
         await self._stream.close()
         others = asyncio.all_tasks() - {asyncio.current_task()}
         for task in others:
             task.cancel()
         await asyncio.gather(*others, return_exceptions=True)
 
-    def _hear(self, heard: tuple[Message, str] | Exception) -> None:
-        self._heard.append(heard)
-        os.eventfd_write(self._heard_fd, 1)
+    def _post(self, item: tuple[Message, str] | Exception) -> None:
+        self._inbox.append(item)
+        os.eventfd_write(self._inbox_fd, 1)
 
-    async def _on_said(self, message: Msg) -> None:
+    async def _on_peer_message(self, message: Msg) -> None:
         try:
-            said = unpack(message.data)
+            decoded = unpack(message.data)
         except RemoteProtocolError:
             self.ignored["malformed"] += 1
         else:
-            self._hear((said, sender_of(said) or ""))
+            self._post((decoded, sender_of(decoded) or ""))
 
     async def _send(self, subject: str, data: bytes) -> None:
-        """What cannot be sent now is lost: NATS's client would send it later, when it is no longer true."""
+        """Publish a message, or drop it while disconnected: the NATS client would buffer it and deliver it stale."""
         if self._stream.nats.is_connected:
             await self._stream.nats.publish(subject, data)
 
     async def _on_reconnected(self) -> None:
-        """While NATS was away the stream may have been put back from an older copy."""
-        self._is_checked, self._trouble = False, None
+        """Recheck the stream position at the next fetch: the stream may have been restored from an older copy."""
+        self._is_place_verified, self._trouble = False, None
 
     async def _on_error(self, error: Exception) -> None:
         self._trouble = str(error)
-        refusal = ConfigError("engine.credentials", f"NATS refuses this account: {self._trouble}")
+        refusal = ConfigError("engine.credentials", f"NATS denied access to this account: {self._trouble}")
         if "permissions violation" in self._trouble.lower():
-            self._hear(refusal)
+            self._post(refusal)
         elif "authorization violation" in self._trouble.lower() and not self._was_connected:
-            raise refusal  # out of `connect`
+            raise refusal  # propagates from `connect`
 
-    # -- what the replica asks, one after the other
+    # -- appends and fetches
 
-    async def _answer_all(self) -> None:
-        """What builds on a refused batch is dropped: everything up to the next question."""
+    async def _serve_requests(self) -> None:
+        """Handle appends and fetches in order.
+
+        After a rejected append, drop further appends until the next fetch, because they build on the rejected batch.
+        """
         is_refused = False
         while True:
-            asked = await self._asked.get()
+            request = await self._requests.get()
             answer: Message
-            if isinstance(asked, Fetch):
-                answer = await self._read(asked)
+            if isinstance(request, Fetch):
+                answer = await self._read(request)
             elif is_refused:
                 continue
             else:
-                answer = await self._append(asked)
+                answer = await self._append(request)
             is_refused = isinstance(answer, Outdated)
-            self._hear((answer, ENGINE.node))
+            self._post((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
         place, stamp = self._place, stamp_of(frame.batch)
         is_next = prev_hash_of(frame.batch) == place.hash
-        if is_next and await self._insist(self._stream.append, frame.batch, place.position):
+        if is_next and await self._retry(self._stream.append, frame.batch, place.position):
             self._place = Place(place.position + 1, stamp.last_seq, stamp.hash)
             return Ack(self._cluster_id, frame.sender_epoch, ENGINE, stamp.last_seq, stamp.hash)
-        self._is_checked = False
+        self._is_place_verified = False
         return Outdated(self._cluster_id, frame.sender_epoch)
 
     async def _read(self, fetch: Fetch) -> Batches:
         place = self._place
-        if place.hash != fetch.hash or not self._is_checked:
-            self._is_checked = True
-            place = await self._insist(self._stream.find, fetch.after_seq)
-        batches, more = await self._insist(self._stream.read, place.position)
+        if place.hash != fetch.hash or not self._is_place_verified:
+            self._is_place_verified = True
+            place = await self._retry(self._stream.find, fetch.after_seq)
+        batches, more = await self._retry(self._stream.read, place.position)
         self._place = place
         if batches:
             stamp = stamp_of(batches[-1])
@@ -211,11 +217,11 @@ class JetStream:
             self._cluster_id, fetch.epoch, last_seq, place.seq, place.hash, last_seq + more, tuple(batches)
         )
 
-    async def _insist(self, ask: Callable[..., Awaitable[Answer]], *what: Any) -> Answer:
-        """Ask until there is an answer."""
+    async def _retry(self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:
+        """Call `operation` until it succeeds, and record each NATS or network error as the current problem."""
         while True:
             try:
-                answer = await ask(*what)
+                answer = await operation(*args)
             except (NatsError, OSError) as error:
                 self.ignored["engine silent"] += 1
                 if isinstance(error, NotFoundError):

@@ -1,4 +1,4 @@
-"""A stream of NATS JetStream that holds the log: a message for each batch, in the batches' order, and nothing else."""
+"""Access to the NATS JetStream stream that stores the log. It contains exactly one message per batch, in order."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ RECONNECT_S: Final = 0.05
 
 WRONG_LAST_SEQUENCE: Final = (10071, 10164)
 NO_MESSAGE: Final = 10037
-"""JetStream's codes of errors."""
+"""JetStream API error codes."""
 
 KEEPS_ALL: Final = {"retention": "limits", "max_age": 0, "discard": "new", "deny_delete": True, "deny_purge": True}
-"""What a stream must be like that holds a log."""
+"""The stream settings required to ensure that no message is ever removed."""
 
 END_OF_BATCH, NOTHING_THERE = "204", "404"
-"""Its statuses after the last message that was asked for."""
+"""The status codes that end the response to a direct get request."""
 
 OLDEST_VERSION: Final = (2, 12, 3)
-"""Older ones may lose what they have confirmed."""
+"""The minimum NATS server version. Older versions can lose acknowledged messages."""
 
 
 class Place(NamedTuple):
-    """The message at `position` is the batch that ends at event `seq`."""
+    """A position in the stream: message number `position` is the batch with hash `hash` that ends at event `seq`."""
 
     position: int
     seq: int
@@ -48,26 +48,32 @@ START: Final = Place(0, 0, GENESIS_HASH)
 
 
 class Stream:
-    """`on_error` hears what NATS says about the connection. Other methods raise NatsError when there is no answer."""
+    """A NATS client for the stream that stores the log.
+
+    `who` identifies this client in the connection name. `on_error` is called with connection errors. Stream operations
+    raise NatsError if NATS does not respond.
+    """
 
     def __init__(self, engine: EngineConfig, who: str, on_error: Callable[[Exception], Awaitable[None]]) -> None:
         self.name = engine.stream
         self._engine = engine
-        self._who = who
+        self._client_name = who
         self._on_error = on_error
         self.nats = Client()
         self._js = self.nats.jetstream(timeout=ANSWER_S)
 
     async def connect(self, on_reconnected: Callable[[], Awaitable[None]] | None = None) -> None:
-        """Return once there is a connection, which then mends itself. Raises ConfigError if NATS is too old, or takes
-        no batches of the largest size."""
+        """Connect to NATS. The client reconnects automatically afterwards.
+
+        Raise ConfigError if the NATS server is too old or its `max_payload` is smaller than the largest batch.
+        """
         engine = self._engine
         options: dict[str, Any] = {} if engine.credentials is None else dict(read_credentials(engine.credentials))
         if engine.ca is not None:
             options["tls"] = ssl.create_default_context(cafile=engine.ca)
         await self.nats.connect(
             list(engine.urls),
-            name=f"aulario {self._who}",
+            name=f"aulario {self._client_name}",
             error_cb=self._on_error,
             reconnected_cb=on_reconnected,
             max_reconnect_attempts=-1,
@@ -80,20 +86,23 @@ class Stream:
         version = self.nats.connected_server_version
         if (version.major, version.minor, version.patch) < OLDEST_VERSION:
             needed = ".".join(map(str, OLDEST_VERSION))
-            raise ConfigError("engine.urls", f"a NATS server has version {version}, and {needed} is needed")
+            raise ConfigError("engine.urls", f"NATS server version {version} is too old; upgrade to {needed} or later")
         if self.nats.max_payload < BATCH_BYTES_MAX:
-            why = f"NATS's max_payload is {self.nats.max_payload} bytes, and batches have up to {BATCH_BYTES_MAX}"
+            why = f"NATS's max_payload is {self.nats.max_payload} bytes; raise it to at least {BATCH_BYTES_MAX}"
             raise ConfigError("engine.urls", why)
 
     async def close(self) -> None:
-        """Send what waits, and disconnect."""
-        with suppress(OSError):  # NATS has ended the connection
+        """Flush outgoing messages and disconnect."""
+        with suppress(OSError):  # NATS has already closed the connection
             await self.nats.close()
 
-    # -- the stream itself
+    # -- stream management
 
     async def length(self) -> int:
-        """How many messages it has. Raises NotFoundError if there is no stream, ConfigError if it may lose messages."""
+        """Return the number of messages in the stream.
+
+        Raise NotFoundError if the stream does not exist, or ConfigError if its settings could lose messages.
+        """
         info = await self._js.stream_info(self.name)
         for key, value in KEEPS_ALL.items():
             if (found := getattr(info.config, key)) != value:
@@ -101,32 +110,35 @@ class Stream:
         return info.state.last_seq
 
     async def create(self) -> None:
-        """Make the stream."""
+        """Create the stream with the required settings."""
         config: dict[str, Any] = {"name": self.name, "subjects": [f"{self.name}.log"], "storage": "file", **KEEPS_ALL}
         await self._js.add_stream(StreamConfig(**config, num_replicas=self._engine.replicas, allow_direct=True))
 
-    # -- its messages
+    # -- messages
 
     async def append(self, data: bytes, after: int) -> bool:
-        """Whether a batch stands right after that message: from now on or already. If not, another one does, or that
-        message is missing."""
+        """Append a batch directly after message number `after`, and return whether it is stored there.
+
+        The call is idempotent: it also returns True if the same batch was already there. False means that a different
+        batch has that position, or that message `after` does not exist.
+        """
         headers = {"Nats-Expected-Last-Sequence": str(after)}
         try:
             await self._js.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
             return True
         except NoStreamResponseError:
-            await self.length()  # it says whether there is a stream
+            await self.length()  # raises NotFoundError if the stream does not exist
             raise
         except APIError as error:
             if error.err_code not in WRONG_LAST_SEQUENCE:
                 raise
-        there = await self._at(after + 1)
-        if there is None and await self.length() >= after:
-            raise NatsError("the batch before is still being stored")
-        return there == data
+        stored = await self._at(after + 1)
+        if stored is None and await self.length() >= after:
+            raise NatsError("the previous batch is still being stored")
+        return stored == data
 
     async def _at(self, position: int) -> bytes | None:
-        """What the stream's leader has there."""
+        """Return the message at `position`, read from the stream's leader, or None if there is none."""
         try:
             return (await self._js.get_msg(self.name, position)).data or b""
         except NotFoundError as error:
@@ -135,7 +147,7 @@ class Stream:
             raise
 
     async def find(self, seq: int) -> Place:
-        """The last batch that ends at that event or before it."""
+        """Return the position of the last batch that ends at or before event `seq`, or START if there is none."""
         found, high = START, await self.length()
         while found.position < high:
             middle = (found.position + high + 1) // 2
@@ -147,12 +159,15 @@ class Stream:
         return found
 
     async def read(self, after: int) -> tuple[list[bytes], int]:
-        """The next batches, and how many more there are. Any replica answers, and one that lags knows less."""
+        """Return the next batches after message number `after`, and the number of batches that remain.
+
+        Any JetStream replica may respond, so the result can lag behind the stream's leader.
+        """
         inbox = self.nats.new_inbox()
         answers = await self.nats.subscribe(inbox)
-        asked = {"seq": after + 1, "batch": FETCH_BATCHES_MAX, "max_bytes": FETCH_BYTES_MAX}
+        request = {"seq": after + 1, "batch": FETCH_BATCHES_MAX, "max_bytes": FETCH_BYTES_MAX}
         try:
-            await self.nats.publish(f"$JS.API.DIRECT.GET.{self.name}", json.dumps(asked).encode(), inbox)
+            await self.nats.publish(f"$JS.API.DIRECT.GET.{self.name}", json.dumps(request).encode(), inbox)
             batches: list[bytes] = []
             while True:
                 message = await answers.next_msg(ANSWER_S)

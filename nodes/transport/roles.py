@@ -1,8 +1,8 @@
-"""Which kind of principal may send which message to which door. What neither this module nor an application allows is
-denied.
+"""Access control: which kinds of principals may send which messages to which listening socket.
 
-A door is one listening socket. Subscribers send no messages; they may connect or not. Everything here is judged by the
-key that a connection was made with, never by the contents of a message.
+Anything that neither this module nor the application allows is denied. Decisions are based on the key that
+authenticated the connection, never on the identity that a message claims. Subscribers send no messages, so they are
+only allowed or denied a connection. Arguments named `door` hold the name of a listening socket.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from nodes.keys.principals import NODES, Kinds, Principal
 
 REQUESTS: Final = "requests"
 HEARTBEATS: Final = "heartbeats"
-"""The two doors that a server has for clients. The application says which kinds of principals those are."""
+"""The names of a server's two client-facing sockets. The application defines which principals may use them."""
 
 BATCHES: Final = "batches"
 BEACONS: Final = "beacons"
@@ -44,7 +44,7 @@ WITNESS: Final = "witness"
 
 Verbs: TypeAlias = tuple[type, ...]
 Table: TypeAlias = Mapping[str, Mapping[str, Verbs]]
-"""By door and kind of peer: the types of messages that it may send there."""
+"""The message types that a peer may send, by socket name and then by kind of peer."""
 
 NOTHING: Final[Verbs] = ()
 
@@ -61,43 +61,54 @@ BACK: Final[Mapping[str, Verbs]] = {
     REPAIR: (Batches, Mismatch, RolledBack),
     WITNESS: (Registered, Granted, Checkpointed),
 }
-"""By door: the types of messages that its owner may send back to a data node."""
+"""The message types that a listener may send to a connected data node, by socket name."""
 
 
 class Roles:
-    """The roles in the clusters of one application. `kinds` are all its kinds of principals. `clients` says what they
-    may send to the doors for clients."""
+    """The access rules of one application's clusters.
+
+    `kinds` lists all of the application's kinds of principals. `clients` defines which messages they may send to the
+    client-facing sockets.
+    """
 
     def __init__(self, kinds: Kinds, clients: Table) -> None:
         self._kinds = kinds
         self.table: Table = {REQUESTS: {}, HEARTBEATS: {}, **BETWEEN_NODES, **clients}
-        assert all(peers.keys() <= kinds.keys() for peers in self.table.values()), "every kind is known"
+        assert all(peers.keys() <= kinds.keys() for peers in self.table.values()), "unknown kind of principal"
 
     def admits(self, door: str, peer: Principal, own: Principal) -> bool:
-        """Whether that peer may connect to that door of `own`. No server connects to itself."""
+        """Return whether `peer` may connect to socket `door` of process `own`. A server may not connect to itself."""
         return peer.kind in self.table[door] and self._kinds[peer.kind].is_name(peer.name) and peer != own
 
     def may_ask(self, door: str, peer: Principal, request: object) -> bool:
-        """Whether that client may send this request there."""
+        """Return whether client `peer` may send `request` to socket `door`."""
         return isinstance(request, self.table[door].get(peer.kind, NOTHING))
 
 
 NODES_ALONE: Final = Roles(NODES, {})
-"""For a process that has no clients."""
+"""The access rules for a process that has no clients."""
 
 
 def is_configured(peer: Principal, servers: Collection[str]) -> bool:
-    """Whether a configuration with servers of these names allows that peer. A server must be among them, also if its
-    key is allowed. Clients need only a key."""
+    """Return whether the cluster configuration allows `peer`.
+
+    A server must be listed in `servers`, even if its key is authorized. A client needs only an authorized key.
+    """
     return peer.kind != "server" or peer.name in servers
 
 
 def may_say(door: str, peer: Principal, message: Message) -> bool:
-    """Whether a data node may send that message there, and names itself in it."""
+    """Return whether data node `peer` may send `message` to socket `door`.
+
+    If the message names a sender, that sender must be `peer`.
+    """
     claimed = sender_of(message)
     return isinstance(message, BETWEEN_NODES[door].get(peer.kind, NOTHING)) and claimed in (None, peer.name)
 
 
 def may_say_back(door: str, peer: Principal, message: Message) -> bool:
-    """Whether the owner of that door may send that message back to a data node, and names itself in it."""
+    """Return whether `peer`, which listens on socket `door`, may send `message` to a connected data node.
+
+    If the message names a sender, that sender must be `peer`.
+    """
     return isinstance(message, BACK[door]) and sender_of(message) in (None, peer.name)
