@@ -168,11 +168,11 @@ class TestJetStream(EngineContract):
 
     def test_a_message_that_is_no_batch_ends_a_server(self, engine: RealEngine) -> None:
         engine.manage(lambda stream: stream.nats.jetstream().publish(f"{stream.name}.log", b"hello"))
-        self.ends_with(engine, "engine.stream: .* has a message that is no batch")
+        self.ends_with(engine, "engine.stream: .* contains a message that is not a batch")
 
     def test_a_server_waits_for_a_missing_stream_and_says_so(self, engine: RealEngine) -> None:
         engine.manage(lambda stream: stream.nats.jetstream().delete_stream(stream.name))
         engine.tell("a", read())
-        wait_for(lambda: "`aulario engine fill` makes it" in engine.peer("a").trouble(), "it says what is missing")
+        wait_for(lambda: "create it with `aulario engine fill`" in engine.peer("a").trouble(), "it names the remedy")
         engine.manage(lambda stream: stream.create())
         assert what_follows(engine, "a") == []
