@@ -14,6 +14,7 @@ A backup contains no secret keys.
 from __future__ import annotations
 
 import json
+import os
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -37,12 +38,13 @@ class BackupMarker(NamedTuple):
 
 
 def is_backup(directory: Path) -> bool:
-    return (directory / COMPLETE).is_file() and (directory / "aulario.toml").is_file()
+    return all(os.path.isfile(directory / name) for name in (COMPLETE, "aulario.toml"))  # false if unreadable
 
 
 def backup_containing(data_dir: Path) -> Path | None:
     """Return the backup whose log is in `data_dir`, or None for any other data directory."""
-    return data_dir.parent if data_dir.name == LOG and is_backup(data_dir.parent) else None
+    path = Path(os.path.realpath(data_dir))
+    return path.parent if path.name == LOG and is_backup(path.parent) else None
 
 
 def read_marker(backup: Path) -> BackupMarker:

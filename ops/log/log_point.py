@@ -57,13 +57,19 @@ class TimePoint(NamedTuple):
         else:
             limit = time if start else time.astimezone(UTC) + self.length
 
-        def time_of(seq: int) -> int:
-            batch = log.batch_at(seq)
-            if batch is None:
-                raise LogDamaged(f"the log is damaged: the event at seq {seq} is missing")
-            return batch.ts_us
+        limit_us = (limit - _UNIX_EPOCH) // _MICROSECOND
 
-        return bisect_left(range(1, commit_seq + 1), (limit - _UNIX_EPOCH) // _MICROSECOND, key=time_of)
+        def is_later(seq: int) -> bool:
+            try:
+                batch = log.batch_at(seq)
+            except LogDamaged:
+                return True  # damage after the point must not matter
+            return batch is None or batch.ts_us >= limit_us
+
+        seq = bisect_left(range(1, commit_seq + 1), True, key=is_later)
+        if seq < commit_seq and log.batch_at(seq + 1) is None:  # raises if the search stopped at damage
+            raise LogDamaged(f"the log is damaged: the event at seq {seq + 1} is missing")
+        return seq
 
 
 LogPoint = SequencePoint | TimePoint

@@ -9,10 +9,12 @@ from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ConfigError
+from ops.cluster.directory import config_in_force
 from ops.log.child import from_child
 from ops.log.log_point import LogPoint
 from ops.log.reader import (
@@ -59,15 +61,34 @@ def log_options(command: Command) -> Command:
     """Add the argument DATA_DIR and the options `--dir` and `--config`, passed together as the parameter `cluster`."""
 
     def run(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:
-        if cluster.data_dir is None:
-            cluster = cluster._replace(data_dir=standalone_log(cluster.directory, cluster.config_file))
-        elif cluster.config_file is not None:
-            with suppress(ConfigError):  # only for its time zone: a log can be read without a configuration
+        source = click.get_current_context().get_parameter_source("directory")
+        has_config = cluster.config_file is not None or source is not ParameterSource.DEFAULT
+        if cluster.data_dir is None and (standalone := standalone_log(cluster.directory, cluster.config_file)):
+            cluster, has_config = cluster._replace(data_dir=standalone), cluster.config_file is not None
+        if cluster.data_dir is not None:
+            if not has_config:
+                cluster = cluster._replace(directory=_cluster_directory(cluster.data_dir, cluster.directory))
+            with suppress(ConfigError):  # sets the time zone; a log can be read without a configuration
                 cluster.configuration()
         return command(*arguments, cluster=cluster, **options)
 
     wrapped: Any = cluster_options(update_wrapper(run, command))
     return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(wrapped)  # type: ignore[no-any-return]
+
+
+def _cluster_directory(data_dir: Path, default: Path) -> Path:
+    """Return the directory with the configuration of the log's own cluster, or `data_dir` if none is at hand."""
+
+    def read_cluster_id() -> str:
+        with opened(data_dir) as log:
+            return log.identity.cluster_id
+
+    cluster_id = from_child(data_dir, read_cluster_id)
+    for directory in (default, data_dir.resolve().parent):
+        with suppress(ConfigError):
+            if config_in_force(directory.absolute()).cluster_id == cluster_id:
+                return directory
+    return data_dir
 
 
 @contextmanager

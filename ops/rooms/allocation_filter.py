@@ -21,7 +21,7 @@ _OPTIONS = (
     click.option("--term", type=NAME, help="Only this term."),
     click.option("--faculty", "faculty_id", type=click.IntRange(0, ID_MAX), metavar="ID", help="Only this faculty."),
     click.option("--program", type=NAME, metavar="PROGRAM", help="Only programs with this id or name."),
-    click.option("--room", type=NAME, metavar="ROOM", help="Only this room; with --all, its history."),
+    click.option("--room", type=NAME, metavar="ROOM", help="Only this room or its parts; with --all, its history."),
     click.option("--all", "include_ended", is_flag=True, help="Also allocations that have ended."),
 )
 
@@ -39,10 +39,10 @@ class AllocationFilter(NamedTuple):
             require_term(self.term, history.terms)
         terms = history.terms.values()
         if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
-            raise Stopped(f"there is no room {self.room} in any term", USAGE)
+            raise Stopped(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
         if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
-            raise Stopped(f"no program {self.program} ever had rooms", USAGE)
+            raise Stopped(f"no program {self.program} has had rooms up to this point", USAGE)
 
     def allocations(self, history: Chronicle) -> Iterator[Allocation]:
         query = AllocationHistory(history)

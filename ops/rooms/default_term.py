@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import suppress
 from dataclasses import replace
 
 import click
 
-from nodes.config.cluster import ClusterConfig, ConfigError
-from ops.cluster.directory import config_in_force
+from nodes.config.cluster import ClusterConfig
+from ops.cluster.directory import is_cluster
 from ops.log.backup_directory import ROOMS, backup_containing
-from ops.log.reader import opened
 from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import NAME, ClusterOptions
 
@@ -19,23 +17,10 @@ term_option = click.option("--term", type=NAME, help="The term (default: the con
 
 
 def config_of_log(cluster: ClusterOptions) -> ClusterConfig | None:
-    """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory.
-
-    This may open the log, so call it in the process that reads the log.
-    """
-    if cluster.data_dir is None or cluster.config_file is not None:
-        config = cluster.configuration()
-    else:
-        with opened(cluster.data_dir) as log:
-            cluster_id = log.identity.cluster_id
-        candidates = []
-        for directory in (cluster.directory.absolute(), cluster.data_dir.absolute().parent):
-            with suppress(ConfigError):
-                candidates.append(config_in_force(directory))
-        matching = [candidate for candidate in candidates if candidate.cluster_id == cluster_id]
-        if not matching:
-            return None
-        config = matching[0]
+    """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory."""
+    if cluster.data_dir is not None and cluster.config_file is None and not is_cluster(cluster.directory.absolute()):
+        return None
+    config = cluster.configuration()
     if config.catalog is not None and cluster.data_dir and (backup := backup_containing(cluster.data_dir)):
         return replace(config, catalog=backup / ROOMS)
     return config

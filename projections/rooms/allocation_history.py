@@ -107,8 +107,9 @@ class AllocationHistory:
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
         """Return one entry for each period in which an allocation had a room, in the order in which they began.
 
-        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period, and the entry lists only rooms
-        that the allocation had throughout it. Joined rooms and their parts count as in `of`.
+        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period. The rooms of a corrected
+        allocation have different periods, so its entries list only the room in question. Joined rooms and their parts
+        count as in `of`.
         """
         rooms = self._history.terms[term]
         if (position := rooms.position_of(room)) is None:
@@ -116,14 +117,15 @@ class AllocationHistory:
         periods: list[Allocation] = []
         for row in self._rows.get(term, ()):
             stages = self._stages(row)
-            held = [stage.overlapping(rooms, position) for stage in stages]
-            spans: dict[tuple[int, int], int] = {}
-            for one in sorted(set().union(*held)):
-                for is_held, run in groupby(range(len(stages)), key=[one in then for then in held].__getitem__):
-                    if is_held:
-                        indexes = list(run)
-                        spans.setdefault((indexes[0], indexes[-1]), one)
-            periods += [self._period(row, stages, first, last, one) for (first, last), one in spans.items()]
+            if len(stages) == 1:
+                periods += [self._allocation(row)] if stages[0].overlapping(rooms, position) else []
+                continue
+            began: dict[int, _Stage] = {}
+            for stage in stages:
+                held = stage.overlapping(rooms, position)
+                periods += [self._period(row, one, began.pop(one), stage.seq) for one in sorted(began.keys() - held)]
+                began = dict.fromkeys(sorted(held), stage) | began
+            periods += [self._period(row, one, start, None) for one, start in began.items()]
         return sorted(periods, key=attrgetter("seq"))
 
     def changes(
@@ -141,10 +143,12 @@ class AllocationHistory:
         changes = []
         for row in self._rows.get(term, ()):
             timeline = self._timeline(row, rooms)
-            steps = timeline[sum(stage.seq <= since_seq for stage in timeline) - 1 :]
-            for before, after in pairwise(steps) if every_step else [(steps[0], steps[-1])]:
-                if _named(before, rooms, position) != _named(after, rooms, position):
-                    changes.append(self._change(row, rooms, before, after))
+            later = timeline[sum(stage.seq <= since_seq for stage in timeline) - 1 :]
+            steps = [step for step in pairwise(later) if _differ(*step, rooms, position)]
+            if every_step:
+                changes += [self._change(row, rooms, [step]) for step in steps]
+            elif _differ(later[0], later[-1], rooms, position):
+                changes.append(self._change(row, rooms, steps))
         return sorted(changes, key=attrgetter("changed_seq"))
 
     def use(self) -> Mapping[str, TermUse]:
@@ -229,17 +233,15 @@ class AllocationHistory:
             allocation.ended_by, allocation.reason = self._cause(ended_seq)
         return allocation
 
-    def _period(self, row: int, stages: Sequence[_Stage], first: int, last: int, position: int) -> Allocation:
-        """Describe the period from stage `first` to stage `last`, in which an allocation had the room at `position`."""
-        history, seq = self._history, stages[first].seq
+    def _period(self, row: int, position: int, start: _Stage, end_seq: int | None) -> Allocation:
+        """Describe a period in which an allocation had the room at `position`; `end_seq` is a correction or None."""
+        history, seq = self._history, start.seq
         catalog = history.terms[history.wish_of(row).term].catalog
-        throughout = set(stages[first].positions).intersection(*(stage.positions for stage in stages[first : last + 1]))
-        classrooms, labs, mobile = ([catalog.ids[one] for one in kind if one in throughout] for kind in stages[last][1])
+        classrooms, labs, mobile = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
             self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile, corrected=None,
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
-        end_seq = stages[last + 1].seq if last + 1 < len(stages) else None
         for move in self._moves.get(row, ()):
             if (move.seq, move.to) == (seq, position):
                 period.moved_from = catalog.ids[move.room]
@@ -249,7 +251,9 @@ class AllocationHistory:
                 period.ended_by, period.reason = self._cause(move.seq)
         return period
 
-    def _change(self, row: int, term: TermRooms, before: _Stage, after: _Stage) -> AllocationChange:
+    def _change(self, row: int, term: TermRooms, steps: Sequence[tuple[_Stage, _Stage]]) -> AllocationChange:
+        """Describe the combined effect of some steps. Its cause is the last step that did more than rename rooms."""
+        before, after = steps[0][0], steps[-1][1]
         old, new = set(before.positions), set(after.positions)
         if not old:
             change = ADDED
@@ -257,14 +261,19 @@ class AllocationHistory:
             change = CLOSED
         else:
             change = RENAMED if new == old else RELEASED if new < old else MOVED
+        moves = [later.seq for earlier, later in steps if earlier.rooms != later.rooms]
+        seq = moves[-1] if moves else after.seq
         return AllocationChange(
             self._allocation(row), change, before.names(term), after.names(term),
-            self._history.ts_us(after.seq), after.seq, *self._cause(after.seq),
+            self._history.ts_us(seq), seq, *self._cause(seq),
         )  # fmt: skip
 
 
-def _named(stage: _Stage, term: TermRooms, room: int | None) -> Mapping[int, str]:
-    """Return the names of a stage's rooms by position: all of them, or those that overlap the position `room`."""
-    ids = term.catalog_at(stage.seq).ids
-    positions = stage.positions if room is None else stage.overlapping(term, room)
-    return {position: ids[position] for position in positions}
+def _differ(before: _Stage, after: _Stage, term: TermRooms, room: int | None) -> bool:
+    """Return whether two stages differ in their rooms or those rooms' names; with `room`, only in that position."""
+
+    def names(stage: _Stage) -> Mapping[int, str]:
+        ids = term.catalog_at(stage.seq).ids
+        return {one: ids[one] for one in (stage.positions if room is None else stage.overlapping(term, room))}
+
+    return names(before) != names(after)

@@ -78,6 +78,8 @@ def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: Run
 
     wait_for(verified_to_the_end, "a backup with the newest checkpoint")
     assert aulario("log", "checkpoint", target).returncode == 0
+    [unrelated] = (running.directory / "keys/allowed").glob("witness*")
+    assert aulario("log", "verify", target, "--key", unrelated).returncode == 1, "--key replaces the stored keys"
     shutil.rmtree(target / "signers")
     assert aulario("log", "verify", target).returncode == 1
 

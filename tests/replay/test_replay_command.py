@@ -21,7 +21,7 @@ from ops.terminal.progress import FILE_INTERVAL_S, progress
 from projections.rooms import events
 from projections.rooms.catalog import default_catalog
 from projections.rooms.chronicle import Chronicle
-from projections.rooms.commands import Change, Correct, Release
+from projections.rooms.commands import Change, Correct, OpenTerm, Release
 from projections.rooms.machine import Rooms
 from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
 from tests.unit.rooms.driver import Driver
@@ -211,7 +211,7 @@ def test_a_backup_is_audited_by_its_own_name(backup):
     assert len(records("log", "export", backup)) == RELEASED_SEQ
 
 
-@pytest.mark.parametrize("command", [("replay",), ("audit", "check"), ("log", "verify")], ids=" ".join)
+@pytest.mark.parametrize("command", [("replay",), ("allocations",), ("audit", "check"), ("log", "verify")])
 def test_a_backup_whose_log_was_replaced_by_an_older_one_is_damaged(backup, tmp_path, command):
     target = shutil.copytree(backup, tmp_path / "backup", ignore=shutil.ignore_patterns("log"))
     store(target / "log", timetable().batches[:-1])
@@ -224,9 +224,47 @@ def test_a_copy_with_several_terms_asks_for_one(cluster, tmp_path, command):
     driver = timetable()
     driver.allocate("later", 1, 0, term="2026-1")
     data_dir = store(tmp_path / "copy", driver.batches)
-    result = aulario(*command, data_dir, environ={"AULARIO_DIR": str(cluster)})  # another cluster's term does not count
+    (tmp_path / "cluster").symlink_to(cluster)  # the default directory, but of another cluster
+    result = aulario(*command, data_dir, cwd=tmp_path)
     assert (result.returncode, f"--term: {TERM}, 2026-1" in result.stderr) == (2, True), result.stderr
     assert records(*command, data_dir, "--term", "2026-1")
+    assert records(*command, data_dir, "--dir", cluster) == records(*command, data_dir, "--term", TERM)
+
+
+def test_a_copy_takes_the_time_zone_of_its_own_cluster_or_of_the_one_that_is_named(cluster, copy, tmp_path):
+    (tmp_path / "cluster").symlink_to(cluster)
+    for options, cwd in (((), tmp_path), (("--dir", cluster), copy), (("--config", cluster / "aulario.toml"), copy)):
+        result = aulario("replay", copy, "--at", "2025-08-04 09:30:20", *options, cwd=cwd)
+        assert f"up to seq {MOVED_SEQ}, 2025-08-04 09:30:20 America/Bogota" in result.stderr
+
+
+def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
+    driver = Driver(Rooms(default_catalog()), GRANTED_US)
+    driver.begin_epoch()
+    driver.allocate("Algebra", 3, 0)
+    granted_seq = driver.batches[-1].last_seq
+    renamed = tuple(room._replace(id="Turing") if room.id == C9 else room for room in default_catalog().rooms)
+    for driver.now_us, command in (
+        (MOVED_US, Correct("move", TERM, "operator:ana", "repair", (), (), (Change(1, "Algebra", C1, C9),))),
+        (SWAPPED_US, Correct("shrink", TERM, "operator:eva", "unused", (), (), (Change(1, "Algebra", C2, ""),))),
+        (RELEASED_US, OpenTerm("rename", TERM, renamed, "operator:ana", ((C9, "Turing"),))),
+    ):
+        driver.do(command)
+    data_dir = store(tmp_path / "log", driver.batches)
+
+    def shown(fields, *options):
+        return [tuple(map(one.get, fields.split())) for one in records("replay", data_dir, *options)]
+
+    net = "change changed change_reason", "--since", granted_seq
+    assert shown(*net) == [("moved", SWAPPED_US, "unused")]
+    assert shown(*net, "--room", C1) == [("moved", MOVED_US, "repair")]
+    assert shown(*net, "--room", C2) == [("released", SWAPPED_US, "unused")]
+    assert shown(*net, "--room", C3) == []
+    assert shown("change before after", "--since", driver.batches[-2].last_seq) == [
+        ("renamed", [C3, C9], [C3, "Turing"])
+    ]
+    assert shown("classrooms state ended", "--all", "--room", C2) == [([C2], "released", SWAPPED_US)]
+    assert shown("classrooms state confirmed", "--all", "--room", C9) == [(["Turing"], "confirmed", MOVED_US)]
 
 
 @pytest.mark.parametrize(
@@ -259,6 +297,8 @@ def test_a17_a_flipped_bit_is_named_and_the_events_before_it_can_be_replayed(tmp
     assert (result.returncode, result.stdout) == (4, "")
     assert f"seq {SWAPPED_SEQ} " in result.stderr and f"(--at {MOVED_SEQ})" in result.stderr
     assert rooms("replay", file.parent, "--at", MOVED_SEQ) == MOVED
+    assert rooms("replay", file.parent, "--at", "2025-08-03 UTC") == GRANTED
+    assert aulario("replay", file.parent, "--at", "2025-08-07").returncode == 4
 
 
 INTO_A_TAKEN_ROOM = events.Corrected(1, ((1, "Algebra", *map(default_catalog().ids.index, (C9, C2))),), (), (), "")
