@@ -1,5 +1,7 @@
-"""All allocations that were ever confirmed (A17), read from the exported events of a log. Commands and pages read them
-from a chronicle (projections.rooms.allocation_history); both give the same."""
+"""A read model of every allocation ever confirmed (A17), built from a log's exported events.
+
+Commands and pages get the same results from a `Chronicle` instead (`projections.rooms.allocation_history`).
+"""
 
 from __future__ import annotations
 
@@ -13,29 +15,29 @@ from projections.rooms.catalog import CLASSROOM, LAB
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
 CLOSED: Final = "closed"
-"""The states of an allocation: in force, released, or ended with its term."""
+"""Allocation states: active, released, or ended by closing the term."""
 MOVED: Final = "moved"
 """The state of a period in a room's history that ended when the allocation was moved to another room."""
 
 Transaction = tuple[int, str]
-"""Faculty id and transaction id, which may be used again once its term is closed (A10)."""
+"""A faculty id and a transaction id. The pair may be reused after its term is closed (A10)."""
 
 
 @dataclass(slots=True)
 class Allocation:
-    """The rooms that a program was given, by their ids. Times are log times in µs.
+    """The rooms allocated to a program, by room id. Times are log times in µs.
 
-    classrooms, labs, mobile   disjoint, as they are after corrections
-    epoch, seq, hash           of the confirmation, as its receipt has them; the hash is that of the batch, in hex
-    ended, ended_by            None while the allocation stands
-    reason                     of a release; None otherwise
+    classrooms, labs, mobile   disjoint lists of the rooms after corrections
+    epoch, seq, hash           the confirmation's receipt; the hash is that of its batch, in hex
+    ended, ended_by            None while the allocation is active
+    reason                     the reason for a release, otherwise None
     program                    the registered name
-    asked_as                   the name that the request came with, None if it is the same
-    hours                      when the program has the rooms; empty for the whole week
-    weeks                      the weeks of the term in which it has them; empty for all
-    group                      what the rooms are for inside the program, None if the request did not say
-    corrected                  the time of the last correction of the rooms, None if there was none
-    moved_from, moved_to       only in a room's history: the rooms before and after the period, if it was moved
+    asked_as                   the name used in the request, or None if it is the same
+    hours                      the meeting times; empty for the whole week
+    weeks                      the weeks of the term; empty for all
+    group                      the section, or None if the request named none
+    corrected                  the time of the last correction, or None
+    moved_from, moved_to       only in a room's history: the previous and next room of a moved allocation
     """
 
     term: str
@@ -64,7 +66,7 @@ class Allocation:
     moved_to: str | None = None
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
-        """Replace or take away some rooms, by their ids. A room that serves as a lab may be of either kind."""
+        """Replace or remove rooms, given changes keyed by room id. A lab may become a mobile lab and vice versa."""
         as_labs = [changes.get(room, {"to": room, "to_kind": LAB}) for room in self.labs]
         as_labs += [changes.get(room, {"to": room, "to_kind": CLASSROOM}) for room in self.mobile]
         classrooms = [changes[room]["to"] if room in changes else room for room in self.classrooms]
@@ -73,21 +75,23 @@ class Allocation:
         self.mobile = [one["to"] for one in as_labs if one["to_kind"] == CLASSROOM]
 
     def rename(self, names: Mapping[str, str]) -> None:
-        """Give some rooms other names."""
+        """Rename rooms, given a mapping from old to new names."""
         self.classrooms, self.labs, self.mobile = (
             [names.get(room, room) for room in rooms] for rooms in (self.classrooms, self.labs, self.mobile)
         )
 
     def has(self, room: str) -> bool:
-        """Whether that room is one of its rooms."""
+        """Return whether the allocation includes `room`."""
         return room in self.classrooms or room in self.labs or room in self.mobile
 
 
 @dataclass(slots=True)
 class TermState:
-    """A term and its allocations, in the order in which they were confirmed. `opened` and `closed` are log times in µs.
-    `rooms` has every room that the term ever had. `classrooms` and `labs` count the single rooms that it has now.
-    `parts` has for each joined room the number of its parts."""
+    """A term and its allocations, in confirmation order.
+
+    `opened` and `closed` are log times in µs. `rooms` holds every room the term ever had, while `classrooms` and `labs`
+    count its current single rooms. `parts` maps each joined room to its number of parts.
+    """
 
     term: str
     opened: int
@@ -100,29 +104,29 @@ class TermState:
     parts: dict[str, int] = field(default_factory=dict)
 
     def list_rooms(self, rooms: Sequence[Mapping[str, Any]]) -> None:
-        """Take another list of rooms. Earlier rooms stay in `rooms`."""
+        """Apply a new catalog. Rooms of earlier catalogs remain in `rooms`."""
         kinds = Counter(room["kind"] for room in rooms if "parts" not in room)
         self.rooms |= {room["id"] for room in rooms}
         self.classrooms, self.labs = kinds["classroom"], kinds["lab"]
         self.parts |= {room["id"]: len(room["parts"]) for room in rooms if "parts" in room}
 
     def singles(self, rooms: Sequence[str]) -> int:
-        """The number of single rooms: a joined room counts as its parts."""
+        """Count single rooms, counting a joined room as its parts."""
         return sum(self.parts.get(room, 1) for room in rooms)
 
 
 class Allocations:
-    """Folds exported events. Only `take` changes it."""
+    """Build the terms and their allocations from exported events. Only `take` modifies the state."""
 
     def __init__(self) -> None:
         self.terms: dict[str, TermState] = {}
-        """By name, in the order in which they were opened."""
+        """Terms by name, in opening order."""
         self._faculties: dict[int, str] = {}
         self._held: dict[Transaction, Mapping[str, Any]] = {}
-        self._standing: dict[Transaction, Allocation] = {}
+        self._active: dict[Transaction, Allocation] = {}
 
     def take(self, event: Mapping[str, Any]) -> None:
-        """Add the next event, from sequence number 1 on, as projections.rooms.export.Exporter gives it."""
+        """Apply the next event from `projections.rooms.export.Exporter`, starting at sequence number 1."""
         body = event["body"]
         match event["type"]:
             case "TermOpened":
@@ -136,8 +140,8 @@ class Allocations:
                 for change in body["changes"]:
                     moved.setdefault(_transaction(change), {})[change["room"]] = change
                 for transaction, changes in moved.items():
-                    self._standing[transaction].move(changes)
-                    self._standing[transaction].corrected = event["ts"]
+                    self._active[transaction].move(changes)
+                    self._active[transaction].corrected = event["ts"]
             case "TermClosed":
                 self._close(self.terms[body["term"]], event)
             case "FacultyRegistered":
@@ -149,10 +153,10 @@ class Allocations:
             case "Rejected" | "Expired":
                 del self._held[_transaction(body)]
             case "Released":
-                _end(self._standing.pop(_transaction(body)), RELEASED, event, body["reason"])
+                _end(self._active.pop(_transaction(body)), RELEASED, event, body["reason"])
 
     def all(self) -> Iterator[Allocation]:
-        """All allocations, term by term."""
+        """Yield all allocations, term by term."""
         for term in self.terms.values():
             yield from term.allocations
 
@@ -175,15 +179,15 @@ class Allocations:
             hours=held.get("hours", ()), group=held.get("group"),
             weeks=held.get("weeks", ()),
         )  # fmt: skip
-        self._standing[_transaction(held)] = confirmed
+        self._active[_transaction(held)] = confirmed
         self.terms[confirmed.term].allocations.append(confirmed)
 
     def _close(self, term: TermState, event: Mapping[str, Any]) -> None:
         term.closed, term.closed_by = event["ts"], event["actor"]
-        for one in term.allocations:
-            if one.state == CONFIRMED:
-                _end(one, CLOSED, event, None)
-                del self._standing[one.faculty_id, one.transaction_id]
+        for allocation in term.allocations:
+            if allocation.state == CONFIRMED:
+                _end(allocation, CLOSED, event, None)
+                del self._active[allocation.faculty_id, allocation.transaction_id]
         self._held = {transaction: held for transaction, held in self._held.items() if held["term"] != term.term}
 
 

@@ -1,4 +1,4 @@
-"""The records that a chronicle keeps, and the values that many of its rows share."""
+"""The record types stored in a `Chronicle`, and a table for interning them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _Value = TypeVar("_Value", bound=Hashable)
 
 
 class Asker(NamedTuple):
-    """The program that asked. `program` is the name that came with the request."""
+    """The program that made a request. `program` is the name used in the request."""
 
     faculty_id: int
     program_id: int
@@ -19,8 +19,10 @@ class Asker(NamedTuple):
 
 
 class Wish(NamedTuple):
-    """What a request asked for, and the policy that decided it. `fit` says what each room must be like. `hold_ms` is 0
-    for a denial."""
+    """The details of a request, and the policy that decided it.
+
+    `fit` holds the requirements for each room. `hold_ms` is 0 for a denial.
+    """
 
     term: str
     classrooms: int
@@ -32,14 +34,16 @@ class Wish(NamedTuple):
 
     @classmethod
     def from_plain(cls, *fields: Any) -> Wish:
-        """The wish with these fields, which were read as plain data."""
+        """Build an instance from the plain fields stored in a snapshot."""
         *others, fit = fields
         return cls._make((*others, fit and Fit(*fit)))
 
 
 class Note(NamedTuple):
-    """An event that is about no request. `body` has the event's fields without lists of rooms. It is empty for events
-    of other applications."""
+    """An event that does not concern a single request.
+
+    `body` holds the event's fields except room lists. It is empty for events of other applications.
+    """
 
     type: str
     actor: str
@@ -47,15 +51,17 @@ class Note(NamedTuple):
 
 
 class Release(NamedTuple):
-    """The actor that gave rooms back, and the reason."""
+    """The actor that released a request's rooms, and the reason."""
 
     actor: str
     reason: str
 
 
 class Holder(NamedTuple):
-    """A room's position, and the row of a request that has it. `waits`: the proposal has no answer yet. `mobile`: the
-    room is a classroom that serves as a lab."""
+    """An occupied room's position and the row of the occupying request.
+
+    `waits` is true for a pending proposal, and `mobile` for a classroom that serves as a lab.
+    """
 
     position: int
     row: int
@@ -64,7 +70,7 @@ class Holder(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A correction gave a request the room `to` instead of `room`, or took `room` back (None). Both are positions."""
+    """A correction that moved a request from position `room` to `to`, or released `room` if `to` is None."""
 
     seq: int
     row: int
@@ -73,14 +79,14 @@ class Move(NamedTuple):
 
 
 class InternedValues(Generic[_Value]):
-    """Values that many rows share. Each is kept once, and has a number."""
+    """A table that stores each distinct value once and identifies it by its index."""
 
     def __init__(self) -> None:
         self.values: list[_Value] = []
         self._numbers: dict[_Value, int] = {}
 
     def number(self, value: _Value) -> int:
-        """The number of a value, which is its index in `values`."""
+        """Return the index of a value in `values`, adding the value if it is new."""
         number = self._numbers.setdefault(value, len(self.values))
         if number == len(self.values):
             self.values.append(value)
@@ -92,7 +98,7 @@ class InternedValues(Generic[_Value]):
         return self.number(make(*fields)) if number is None else number
 
     def restore(self, values: Iterable[_Value]) -> None:
-        """Take over the values of another object."""
+        """Replace the table's content with values from a snapshot."""
         self.values = list(values)
         self._numbers = {value: number for number, value in enumerate(self.values)}
 

@@ -1,4 +1,4 @@
-"""The story of each request: what was asked, what was proposed, and how it ended."""
+"""Query the lifecycle of requests: what was requested, what was proposed and how it ended."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from projections.rooms.hours import Hours
 
 
 class Moment(NamedTuple):
-    """An event of a story, and its log time."""
+    """An event's sequence number and log time."""
 
     seq: int
     ts_us: int
@@ -29,7 +29,7 @@ class Ending(NamedTuple):
 
 
 class Correction(NamedTuple):
-    """The event that gave a request the room `to` instead of `room`, or took `room` back (None)."""
+    """An event that moved a request from `room` to `to`, or released `room` if `to` is None."""
 
     seq: int
     ts_us: int
@@ -40,19 +40,18 @@ class Correction(NamedTuple):
 
 
 class Story(NamedTuple):
-    """A request and what became of it. What did not happen is None.
+    """The lifecycle of one request. Fields for steps that did not happen are None.
 
-    number                     of the event that decided it. A transaction id may be used again once its term is closed,
-                               but not this number
+    number                     the sequence number of the deciding event; unlike a transaction id, it is never reused
     program                    the registered name
-    asked_as                   the name that the request came with, None if it is the same
+    asked_as                   the name used in the request, or None if it is the same
     classrooms, labs, mobile   the ids of the proposed rooms, even if the proposal was not accepted
-    fit                        what was asked of each room, None if nothing was
-    now                        the rooms after corrections, None if there was no correction
+    fit                        the requirements for each room, if any
+    now                        the rooms after corrections, if there were any
     decided                    when the rooms were proposed or the request was denied
-    deadline_us                until when the proposal could be answered
-    answered                   when the faculty answered, or the proposal expired
-    ended                      when the rooms were given back or the term was closed
+    deadline_us                the deadline for answering the proposal
+    answered                   when the faculty answered or the proposal expired
+    ended                      when the rooms were released or the term was closed
     """
 
     number: int
@@ -80,38 +79,38 @@ class Story(NamedTuple):
 
     @property
     def rooms(self) -> Sequence[str]:
-        """The rooms that it has, or had last."""
+        """The request's current or last rooms."""
         return (*self.classrooms, *self.mobile, *self.labs) if self.now is None else self.now
 
     @property
     def called(self) -> str:
-        """The program, with its group if there is one: `Física 02`."""
+        """The display name: the program, followed by its section if it has one (`Física 02`)."""
         return f"{self.program} {self.group}" if self.group else self.program
 
     @property
     def group(self) -> str:
-        """What the rooms are for inside the program; empty if the request did not say."""
+        """The section, or an empty string if the request named none."""
         return self.fit.group if self.fit else ""
 
     @property
     def hours(self) -> Hours:
-        """When the rooms are needed; empty for the whole week."""
+        """The meeting times; empty for the whole week."""
         return self.fit.times if self.fit else ()
 
 
 class Requests:
-    """Finds the stories of requests in a chronicle."""
+    """Look up and search request lifecycles in a `Chronicle`."""
 
     def __init__(self, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
 
     def story(self, number: int) -> Story | None:
-        """The request with that number, or None."""
+        """Return the request with this number, or None."""
         row = self._chronicle.row_of(number)
         return None if row is None else self._story(row)
 
     def with_id(self, transaction_id: str) -> Sequence[Story]:
-        """All requests with this transaction id. Several faculties may have used it, or one in several terms."""
+        """Return all requests with this transaction id, which can recur across faculties and terms."""
         return [self._story(row) for row in self._chronicle.rows_with(transaction_id)]
 
     def search(
@@ -124,13 +123,13 @@ class Requests:
         before: int | None = None,
         limit: int = 50,
     ) -> Sequence[Story]:
-        """Requests that match, the newest first, `limit` at most.
+        """Return up to `limit` matching requests, newest first.
 
-        program   a part of the program's name, or of the name and the group. Case and accents do not count
+        program   a substring of the program's name, or of its name and section, ignoring case and accents
         before    only requests with a smaller number
         """
-        past = self._chronicle
-        rows = past.rows_until(past.seq if before is None else before - 1)
+        history = self._chronicle
+        rows = history.rows_until(history.seq if before is None else before - 1)
         matching = self._matching(rows, faculty_ids, program, term, results)
         return [self._story(row) for row in islice(matching, limit)]
 
@@ -194,11 +193,11 @@ class Requests:
         )
 
     def _corrections(self, row: int) -> Iterator[Correction]:
-        past = self._chronicle
-        ids = past.terms[past.wish_of(row).term].catalog.ids
-        for seq, _, room, to in (move for move in past.moves if move.row == row):
-            note = past.note(seq)
-            assert note is not None, "a correction is about a term"
+        history = self._chronicle
+        ids = history.terms[history.wish_of(row).term].catalog.ids
+        for seq, _, room, to in (move for move in history.moves if move.row == row):
+            note = history.note(seq)
+            assert note is not None, "a correction is stored as a note"
             to_id = None if to is None else ids[to]
             yield Correction(*self._moment(seq), note.actor, dict(note.body)["reason"], ids[room], to_id)
 
@@ -206,10 +205,10 @@ class Requests:
         return Moment(seq, self._chronicle.ts_us(seq))
 
     def _ending(self, row: int) -> Ending:
-        past = self._chronicle
-        when = self._moment(past.ended[row])
-        if RESULTS[past.result[row]] == RELEASED:
-            return Ending(*when, *past.release(row))
-        closing = past.note(when.seq)
+        history = self._chronicle
+        when = self._moment(history.ended[row])
+        if RESULTS[history.result[row]] == RELEASED:
+            return Ending(*when, *history.release(row))
+        closing = history.note(when.seq)
         assert closing is not None, "an allocation ends with a release or with its term"
         return Ending(*when, closing.actor, None)

@@ -1,4 +1,4 @@
-"""How much of the time and the seats of a term's rooms is used."""
+"""Compute the time and seat utilization of a term's rooms."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ _Key = TypeVar("_Key", bound=Hashable)
 
 
 class Stay(NamedTuple):
-    """The minutes of each week for which a faculty has a single room. Each usable room also has one entry without a
-    faculty.
+    """The minutes per week that one of a faculty's allocations occupies a single room.
 
-    filled   the part of the seats that is needed; None if the students or the seats are not known
-    shared   the faculty has the room at some hours only
-    mobile   the room is a classroom that serves as a lab
+    Every usable room also has one entry without a faculty, so that unused rooms are counted.
+
+    filled   the fraction of seats needed; None if the enrollment or capacity is unknown
+    shared   true if the room is allocated by the hour
+    mobile   true for a classroom that serves as a lab
     """
 
     room: Room
@@ -34,12 +35,12 @@ class Stay(NamedTuple):
 
 
 class Use(NamedTuple):
-    """The use of some rooms, in minutes a week of all rooms together.
+    """The utilization of a set of rooms. Times are minutes per week, summed over the rooms.
 
-    open     the time in which they could be used
-    used     the time in which they are used
-    known    the part of `used` for which students and seats are known
-    filled   the part of the seats that are needed in that time; None if there is no such time
+    open     the available time
+    used     the occupied time
+    known    the part of `used` for which enrollment and capacity are known
+    filled   the fraction of seats needed during `known`; None if `known` is 0
     """
 
     rooms: int
@@ -50,15 +51,16 @@ class Use(NamedTuple):
 
     @property
     def share(self) -> float:
-        """The part of the open time that is used."""
+        """The fraction of the available time that is used."""
         return self.used / self.open if self.open else 0.0
 
 
 class Uses:
-    """The use of a term's rooms at some hours of the week, as it is now, or was when the term was closed.
+    """Utilization queries for a term's current allocations or, if it is closed, its final ones.
 
-    Closed rooms and proposals are left out. Hours in some weeks count in proportion to the length of the term, which
-    ends with the last week that any request names. Raises KeyError if there is no such term.
+    Only time within `hours` counts. Closed rooms and pending proposals are excluded. Meetings limited to some weeks are
+    prorated over the term, which is assumed to end with the last week that any request names. Raise KeyError for an
+    unknown term.
     """
 
     def __init__(self, past: Chronicle, term: str, hours: Hours = WORKING_HOURS) -> None:
@@ -67,29 +69,31 @@ class Uses:
         self._rooms = sum(one.faculty is None for one in self.stays)
 
     def whole(self) -> Use:
-        """The use of all rooms together."""
+        """Return the combined utilization of all rooms."""
         return self._use(self.stays, self._rooms)
 
     def by_room(self) -> Mapping[Room, Use]:
-        """The use of each, in the order of the list."""
+        """Return the utilization of each room, in catalog order."""
         return {room: self._use(stays, 1) for room, stays in self._grouped(lambda one: one.room).items()}
 
     def by_building(self) -> Mapping[str, Use]:
-        """The use of each, in the order of the list."""
+        """Return the utilization of each building, in catalog order."""
         buildings = self._grouped(lambda one: one.room.building)
         return {name: self._use(stays, len({one.room for one in stays})) for name, stays in buildings.items()}
 
     def by_faculty(self) -> Mapping[str, Use]:
-        """The use by each faculty, the largest first. Each is compared with the open time of all rooms, so that the
-        shares add up to the share of the whole."""
+        """Return the utilization by faculty, largest first.
+
+        Each faculty is measured against the available time of all rooms, so the shares add up to the overall share.
+        """
         faculties = self._grouped(lambda one: one.faculty)
         uses = {name: self._use(stays, self._rooms) for name, stays in faculties.items() if name is not None}
         return dict(sorted(uses.items(), key=lambda one: (-one[1].used, one[0])))
 
     def _grouped(self, key: Callable[[Stay], _Key]) -> Mapping[_Key, Sequence[Stay]]:
         groups: defaultdict[_Key, list[Stay]] = defaultdict(list)
-        for one in self.stays:
-            groups[key(one)].append(one)
+        for stay in self.stays:
+            groups[key(stay)].append(stay)
         return groups
 
     def _use(self, stays: Sequence[Stay], open_rooms: int) -> Use:
@@ -104,22 +108,22 @@ class Uses:
         )
 
 
-def _stays(past: Chronicle, term: str, hours: Hours) -> Iterator[Stay]:
-    found = past.terms[term]
-    seq = found.last_seq or past.seq
+def _stays(history: Chronicle, term: str, hours: Hours) -> Iterator[Stay]:
+    found = history.terms[term]
+    seq = found.last_seq or history.seq
     catalog = found.catalog_at(seq)
     usable = catalog.every & ~found.closed_at(seq)
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield Stay(room, None)
-    held = [holder for holder in past.holders(found, seq) if not holder.waits]
-    weeks = max(((past.wish_of(holder.row).fit or ANY).weeks.bit_length() for holder in held), default=0)
+    held = [holder for holder in history.holders(found, seq) if not holder.waits]
+    weeks = max(((history.wish_of(holder.row).fit or ANY).weeks.bit_length() for holder in held), default=0)
     for position, row, _, mobile in held:
-        given, fit = catalog.rooms[position], past.wish_of(row).fit or ANY
+        given, fit = catalog.rooms[position], history.wish_of(row).fit or ANY
         minutes = SLOT_MINUTES * slots_in_common(fit.hours, hours)
         if fit.weeks:
             minutes = minutes * fit.weeks.bit_count() // weeks
         filled = min(fit.seats / given.seats, 1.0) if fit.seats and given.seats else None
-        faculty = past.faculties[past.asker_of(row).faculty_id]
+        faculty = history.faculties[history.asker_of(row).faculty_id]
         for part in given.parts or (given.id,):
             yield Stay(rooms[part], faculty, minutes, filled, bool(fit.hours), mobile)

@@ -1,4 +1,4 @@
-"""The week of rooms and programs: the meetings of each day, with room, program and times."""
+"""Query the weekly timetable of a term, room, building or program."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
 
 
 class Meeting(NamedTuple):
-    """A program has a room on a day of every week.
+    """A program's weekly meeting in a room.
 
-    day          0 for Monday; None if the program has the room all week
-    start, end   in minutes since midnight
-    seats        as many as were asked for; 0 if the request did not say
-    request      the number of the request (`Requests.story`)
-    waits        the proposal has no answer yet
-    weeks        the weeks of the term; 0 for all
+    day          0 for Monday; None if the room is allocated for the whole week
+    start, end   minutes since midnight
+    seats        the requested enrollment, or 0 if none was given
+    request      the request's number (see `Requests.story`)
+    waits        true for a pending proposal
+    weeks        the bit set of term weeks; 0 for all
     """
 
     day: int | None
@@ -49,11 +49,10 @@ def week_of(
     chronicle: Chronicle, term: str, seq: int | None = None, *,
     room: str | None = None, building: str | None = None, program: str | None = None,
 ) -> Sequence[Meeting]:  # fmt: skip
-    """The meetings of a term in order, or only those in a room, in a building, or of a program (by its registered
-    name).
+    """Return a term's meetings by day and time, optionally filtered by room, building or registered program name.
 
-    They are as they were after the event `seq`; without it as they are now, or were when the term was closed. A program
-    that has a joined room has its parts. Raises KeyError if there is no such term.
+    The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
+    state. Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
     """
     found = chronicle.terms[term]
     if seq is None:
@@ -68,13 +67,16 @@ def week_of(
             meeting for one in rooms.keys() & tenants.keys() for tenant in tenants[one]
             for meeting in _meetings(chronicle, rooms[one], tenant) if program in (None, meeting.program)
         ),
-        key=_place,
+        key=_sort_key,
     )  # fmt: skip
 
 
 class Opening(NamedTuple):
-    """The hours that a table of the week must show: the earliest start and the latest end of any meeting, in minutes
-    since midnight, and the number of days from Monday on."""
+    """The extent of a timetable grid.
+
+    `start` and `end` are the earliest start and latest end of any meeting, in minutes since midnight. `days` counts the
+    days from Monday on.
+    """
 
     start: int
     end: int
@@ -82,8 +84,8 @@ class Opening(NamedTuple):
 
 
 def opening_of(chronicle: Chronicle, term: str) -> Opening | None:
-    """The opening of a term; None if no program has a room by the hour."""
-    fits = {chronicle.wish_of(row).fit for row in _standing(chronicle, term)}
+    """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
+    fits = {chronicle.wish_of(row).fit for row in _active_rows(chronicle, term)}
     found = [(*divmod(start, SLOTS_A_DAY), end - start) for fit in fits if fit for start, end in meetings(fit.hours)]
     if not found:
         return None
@@ -92,12 +94,12 @@ def opening_of(chronicle: Chronicle, term: str) -> Opening | None:
 
 
 def programs_in(chronicle: Chronicle, term: str) -> Sequence[str]:
-    """The registered names of the programs that have rooms of a term, in order."""
-    return sorted({chronicle.program_of(row) for row in _standing(chronicle, term)}, key=in_order)
+    """Return the sorted registered names of the programs that have rooms in a term."""
+    return sorted({chronicle.program_of(row) for row in _active_rows(chronicle, term)}, key=in_order)
 
 
-def _standing(chronicle: Chronicle, term: str) -> Iterator[int]:
-    """The rows of requests that have rooms of a term, or had them when it was closed."""
+def _active_rows(chronicle: Chronicle, term: str) -> Iterator[int]:
+    """Return the rows of the requests that have rooms in a term, or had them when it was closed."""
     wishes = {number for number, wish in enumerate(chronicle.wishes.values) if wish.term == term}
     results = {RESULTS.index(result) for result in (HELD, CONFIRMED, CLOSED)}
     rows = zip(chronicle.result, chronicle.wish, strict=True)
@@ -106,7 +108,7 @@ def _standing(chronicle: Chronicle, term: str) -> Iterator[int]:
 
 def _meetings(chronicle: Chronicle, room: Room, tenant: Tenant) -> Iterator[Meeting]:
     row = chronicle.row_of(tenant.request)
-    assert row is not None, "who has a room has asked for it"
+    assert row is not None, "every occupied room belongs to a request"
     fit, faculty = chronicle.wish_of(row).fit or ANY, chronicle.faculties[chronicle.asker_of(row).faculty_id]
     about = room, chronicle.program_of(row), fit.group, fit.seats, faculty, tenant.request, tenant.waits, fit.weeks
     if not tenant.hours:
@@ -116,7 +118,7 @@ def _meetings(chronicle: Chronicle, room: Room, tenant: Tenant) -> Iterator[Meet
         yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *about)
 
 
-def _place(meeting: Meeting) -> tuple[object, ...]:
+def _sort_key(meeting: Meeting) -> tuple[object, ...]:
     day = -1 if meeting.day is None else meeting.day
     names = meeting.program, meeting.group, meeting.room.id
     return day, meeting.start, meeting.end, *map(in_order, names)
