@@ -1,3 +1,3 @@
-"""What people run: the `aulario` command."""
+"""The `aulario` command-line tool and web interface."""
 
 import es  # noqa: F401 - it finds modules by their old paths (es.old_paths)

@@ -1,4 +1,4 @@
-"""Where `aulario` begins: Ctrl-C ends it without a traceback also while it is still being imported."""
+"""Entry point of `aulario`. Ctrl-C exits without a traceback, even during imports."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ import sys
 
 
 def main() -> None:
-    """Run the command (ops.cli) and exit."""
-    gc.disable()  # until ops.terminal.lazy_group has found the command
+    """Import and run the command-line interface (`ops.cli`), then exit."""
+    gc.disable()  # re-enabled by ops.terminal.lazy_group once the subcommand is imported
     try:
         from ops import cli
 
         cli.main()
     except KeyboardInterrupt:
-        sys.exit(130)  # ops.terminal.exits.INTERRUPTED, if that were imported by now
+        sys.exit(130)  # ops.terminal.exits.INTERRUPTED, which may not be imported yet
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""The command `aulario`. Results on stdout, logs and errors on stderr; exit codes as in ops.terminal.exits."""
+"""The top-level `aulario` command.
+
+Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.terminal.exits`.
+"""
 
 from __future__ import annotations
 
@@ -20,43 +23,43 @@ class _Verb(NamedTuple):
 
 
 VERBS = {
-    "allocations": _Verb("ops.rooms.allocations:allocations", "Show who has which rooms."),
-    "audit": _Verb("ops.log.audit:audit", "Check what the logs say."),
-    "backup": _Verb("ops.cluster.backup:backup", "Copy a cluster that may run, and check the copy."),
-    "chat": _Verb("ops.chat.command:chat", "Send messages to groups, and say who is in which."),
+    "allocations": _Verb("ops.rooms.allocations:allocations", "Show the rooms allocated to each program."),
+    "audit": _Verb("ops.log.audit:audit", "Check the logs for rule violations."),
+    "backup": _Verb("ops.cluster.backup:backup", "Make a verified backup of a running or stopped cluster."),
+    "chat": _Verb("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _Verb("ops.cluster.configuration:config", "Show or validate a configuration."),
-    "demo": _Verb("ops.lab.demo:demo", "Run a whole cluster and the reference load, then sum up."),
-    "drill": _Verb("ops.lab.drills.command:drill", "Kill, freeze or cut off a primary under load; measure."),
-    "engine": _Verb("ops.cluster.engine:engine", "Let a stream of NATS JetStream hold the log."),
-    "explain": _Verb("ops.rooms.explain:explain", "Tell what became of a request, and why."),
+    "demo": _Verb("ops.lab.demo:demo", "Run the reference load on a cluster and print a summary."),
+    "drill": _Verb("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
+    "engine": _Verb("ops.cluster.engine:engine", "Store the log in a NATS JetStream stream."),
+    "explain": _Verb("ops.rooms.explain:explain", "Explain the result of a request."),
     "faculty": _Verb("ops.cluster.processes:faculty", "Run one faculty."),
-    "init": _Verb("ops.cluster.configuration:init", "Write a configuration and make the data directories."),
-    "keys": _Verb("ops.cluster.keys:keys", "Make, list, allow, revoke and rotate keys."),
+    "init": _Verb("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
+    "keys": _Verb("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
     "log": _Verb("ops.log.command:log", "Read a node's event log."),
-    "program": _Verb("ops.rooms.programs:program", "Show what programs asked for, and what they have."),
-    "prometheus": _Verb("ops.cluster.prometheus.command:prometheus", "Run Prometheus over a cluster."),
-    "release": _Verb("ops.rooms.release_and_term:release", "Give the rooms of a confirmed transaction back."),
+    "program": _Verb("ops.rooms.programs:program", "Show each program's requests and rooms."),
+    "prometheus": _Verb("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
+    "release": _Verb("ops.rooms.release_and_term:release", "Release the rooms of a confirmed transaction."),
     "replace-witness": _Verb(
-        "ops.cluster.replace_witness:replace_witness", "Make the directory of a new machine for a lost witness."
+        "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),
     "replay": _Verb("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
-    "report": _Verb("ops.lab.report.command:report", "Table 3, latencies, recovery: as tables, HTML, CSV, JSON."),
-    "request": _Verb("ops.rooms.request:request", "Ask for rooms on behalf of one program."),
-    "restore": _Verb("ops.cluster.backup:restore", "Make a new cluster of a backup."),
-    "room": _Verb("ops.rooms.room:room", "Show a term's rooms, and check lists of rooms."),
+    "report": _Verb("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
+    "request": _Verb("ops.rooms.request:request", "Request rooms for a program, or from a file."),
+    "restore": _Verb("ops.cluster.backup:restore", "Create a new cluster from a backup."),
+    "room": _Verb("ops.rooms.room:room", "List, move and close rooms; validate room files."),
     "server": _Verb("ops.cluster.processes:server", "Run one server (primary or backup)."),
-    "sim": _Verb("ops.lab.sim.command:sim", "Run the cluster in one thread under faults drawn from seeds."),
-    "status": _Verb("ops.cluster.status:status", "Show every process of a cluster."),
-    "switchover": _Verb("ops.cluster.switchover:switchover", "Have another server lead, without a failed request."),
-    "term": _Verb("ops.rooms.term:term", "List the terms, open and close them."),
-    "up": _Verb("ops.cluster.up:up", "Run a whole cluster and stay."),
-    "web": _Verb("ops.web.command:web", "Serve a cluster's pages to browsers."),
+    "sim": _Verb("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
+    "status": _Verb("ops.cluster.status:status", "Show the status of every process of a cluster."),
+    "switchover": _Verb("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
+    "term": _Verb("ops.rooms.term:term", "List, open and close terms."),
+    "up": _Verb("ops.cluster.up:up", "Run a whole cluster until it is stopped."),
+    "web": _Verb("ops.web.command:web", "Serve a cluster's web interface."),
     "witness": _Verb("ops.cluster.processes:witness", "Run the witness."),
 }
 
 
 class _Aulario(LazyGroup):
-    """Knows its commands' summaries without importing them."""
+    """The top-level group, which lists its subcommands without importing them."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
@@ -76,7 +79,7 @@ def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> 
 @click.option("--version", is_flag=True, expose_value=False, is_eager=True, callback=_print_version,
               help="Show the version and exit.")  # fmt: skip
 def cli() -> None:
-    """Allocate a university's classrooms and labs on a cluster that loses nothing it confirmed.
+    """Allocate a university's classrooms and labs on a replicated cluster that never loses a confirmed allocation.
 
     \b
     Examples:
@@ -85,13 +88,13 @@ def cli() -> None:
       aulario request --dir cluster --faculty 1 "Ingeniería de Sistemas" 7 2
       aulario status --dir cluster
 
-    Exit codes: 0 ok, 1 refused or denied, 2 usage, 3 unreachable (a peer, a port,
-    or a stdout that does not take the output), 4 integrity.
+    Exit codes: 0 ok, 1 refused or denied, 2 usage, 3 unreachable (a peer or port,
+    or stdout cannot be written), 4 integrity.
     """
 
 
 def _check_arguments(arguments: Sequence[str]) -> None:
-    """Raises Stopped if one is no text: bytes that are no UTF-8 reach Python as half surrogate pairs."""
+    """Raise Stopped if an argument is not valid UTF-8. Python decodes invalid bytes to lone surrogates."""
     for argument in arguments:
         try:
             argument.encode()
@@ -100,8 +103,7 @@ def _check_arguments(arguments: Sequence[str]) -> None:
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Run the command (by default the process's own arguments) and exit; an error raised on purpose becomes one
-    sentence on stderr."""
+    """Run the command and exit. `arguments` defaults to `sys.argv`; expected errors are printed to stderr."""
     arguments = sys.argv[1:] if arguments is None else arguments
     ready_streams()
     leave_with(lambda: _run(arguments))

@@ -1,6 +1,6 @@
-"""`aulario backup` and `aulario restore`: make a verified copy of a cluster, and a new cluster from that copy.
+"""`aulario backup` and `aulario restore`: make a verified copy of a cluster, and create a new cluster from it.
 
-ops.log.backup_directory describes the files of a backup.
+`ops.log.backup_directory` describes the files in a backup.
 """
 
 from __future__ import annotations
@@ -50,10 +50,10 @@ BATCHES_AT_ONCE: Final = 1_000
 @click.argument("target", type=click.Path(file_okay=False, path_type=Path))
 @directory_option
 def backup(target: Path, directory: Path) -> None:
-    """Copy a cluster's committed log and configuration to TARGET, and check the copy. The cluster may run.
+    """Copy a cluster's committed log and configuration to TARGET, and verify the copy. The cluster may be running.
 
-    Run it again to add what was committed since. Only exit status 0 means that TARGET is complete; after any other, it
-    is as complete as it was before. TARGET has no secret keys.
+    Run it again to append the events committed since. The backup is complete only if the exit status is 0; after a
+    failure, the previous backup in TARGET remains valid. TARGET contains no secret keys.
 
     \b
     Example:
@@ -65,10 +65,10 @@ def backup(target: Path, directory: Path) -> None:
     for data in here:
         verify_in_child(data)
     source = from_child(directory, lambda: furthest(logs_that_ran(config, here)))
-    signed = evidence(source, config)  # before the log is copied, so that the copy reaches these checkpoints
+    signed = evidence(source, config)  # collected before copying the log, so that the copy covers these checkpoints
     from_child(source, partial(_copy_log, source, target, config.cluster_id))
     _copy_settings(config, directory, target)
-    complete = _checked(target / LOG, config.cluster_id)
+    complete = _verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(signed, config, target, complete.seq)
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
@@ -79,10 +79,10 @@ def backup(target: Path, directory: Path) -> None:
 @click.argument("target", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory. Must not exist.")
 def restore(target: Path, directory: Path) -> None:
-    """Make a new cluster of the backup in TARGET, with all that was confirmed then. Keys are made anew.
+    """Create a new cluster from the backup in TARGET, with every allocation confirmed up to that backup.
 
-    It has another cluster id, so that servers of the old one are refused. If only one server is lost, use `aulario init
-    --only` instead: the other server fills it.
+    The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
+    lost, use `aulario init --only` instead: the new server copies the log from the other one.
 
     \b
     Example:
@@ -90,14 +90,14 @@ def restore(target: Path, directory: Path) -> None:
     """
     directory = directory.absolute()
     if directory.exists() and any(directory.iterdir()):
-        raise Stopped(f"{directory} is not empty: a backup is restored into a new directory", REFUSED)
+        raise Stopped(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
     complete = read_marker(target)
-    _checked(target / LOG, complete.cluster_id, complete)
-    config = _settings_for(directory, target)
+    _verify_copy(target / LOG, complete.cluster_id, complete)
+    config = _restore_settings(directory, target)
     first = config.server(config.preferred)
-    from_child(target / LOG, partial(_fill, target / LOG, first.data, config, complete.seq))
+    from_child(target / LOG, partial(_restore_log, target / LOG, first.data, config, complete.seq))
     restore_register(config, first)
-    initialise(config)  # the other servers' logs, which the first one fills
+    initialise(config)  # creates the other servers' empty logs; they catch up from the first server
     for faculty in config.faculties:
         if (numbers := target / PROGRAMS / str(faculty.id)).exists():
             faculty.data.mkdir(parents=True, exist_ok=True)
@@ -107,11 +107,11 @@ def restore(target: Path, directory: Path) -> None:
     click.echo(f"next: aulario up --dir {directory}", err=True)
 
 
-# -- the log
+# -- copying the log
 
 
 def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
-    """Append what was committed since the last backup. Raises LogContradicted if the copy is of another history."""
+    """Append the events committed since the last backup. Raise LogContradicted if the two histories differ."""
     try:
         copy = LmdbLog.open(target / LOG)
     except LogMissing:
@@ -123,7 +123,7 @@ def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
             head.seq == 0 or (last is not None and (last.last_seq, last.hash) == (head.seq, head.hash))
         )
         if not is_ours:
-            raise LogContradicted(f"{target} has another history than {source}: choose another target")
+            raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
         _append(copy, committed(log, head.seq + 1))
 
 
@@ -132,9 +132,11 @@ def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
         log.write(Write(some, commit_seq=some[-1].last_seq))
 
 
-def _checked(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
-    """Check the whole copy: its hashes, and the rules of the application. Raises LogDamaged, or Stopped with the first
-    broken rule."""
+def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
+    """Verify the hash chain and the application's rules for the whole copy, and return its marker.
+
+    Raise LogDamaged, or Stopped with the first rule violation.
+    """
     verify_in_child(data)
 
     def check() -> tuple[BackupMarker, Sequence[Any]]:
@@ -146,14 +148,14 @@ def _checked(data: Path, cluster_id: str, complete: BackupMarker | None = None) 
 
     found, broken = from_child(data, check)
     if complete is not None and found != complete:
-        raise LogDamaged(f"{data} is not what was backed up: it has another event at seq {complete.seq}")
+        raise LogDamaged(f"{data} is not what was backed up: the event at seq {complete.seq} differs")
     if broken:
         seq, rule, sentence = broken[0]
         raise Stopped(f"{data} breaks a rule at seq {seq}: {rule}: {sentence}", INTEGRITY)
     return found
 
 
-def _fill(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
+def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
     identity = Identity(config.cluster_id, config.preferred, secrets.token_hex(8))
     with opened(copy) as log, closing(LmdbLog.create(data, identity)) as restored:
         _append(restored, committed(log, commit_seq=seq))
@@ -170,7 +172,7 @@ def _copy_checkpoints(found: Evidence, config: ClusterConfig, target: Path, end_
         checkpoint_files.replace(checkpoint_files.head_path(target / LOG, node), [signed], durable=True)
 
 
-# -- what is beside it
+# -- configuration, keys and program numbers
 
 
 def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None:
@@ -178,10 +180,10 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
     if config.catalog is not None:
         shutil.copy(config.catalog, target / ROOMS)
     (target / "keys").mkdir(exist_ok=True)
-    made_anew = set(principals_of(config))
+    regenerated = set(principals_of(config))
     for path in allowed_directory(config.keys).glob("*.toml"):
         public = load_public(path, kinds_of(config))
-        if public.principal not in made_anew:
+        if public.principal not in regenerated:
             save_allowed(target / "keys", public)
     (target / PROGRAMS).mkdir(exist_ok=True)
     for faculty in config.faculties:
@@ -189,8 +191,8 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
             shutil.copy(faculty.data / PROGRAMS_FILE, target / PROGRAMS / str(faculty.id))
 
 
-def _settings_for(directory: Path, target: Path) -> ClusterConfig:
-    """The configuration of a new cluster in `directory`, with its keys."""
+def _restore_settings(directory: Path, target: Path) -> ClusterConfig:
+    """Return the configuration of the restored cluster, and copy the backup's rooms and keys into `directory`."""
     config = load(target / "aulario.toml", {}, {}, root=directory, names=faculty_names())
     has_rooms = (target / ROOMS).exists()
     config = replace(
@@ -200,7 +202,7 @@ def _settings_for(directory: Path, target: Path) -> ClusterConfig:
         catalog=directory / "aulario-rooms.csv" if has_rooms else None,
         servers=tuple(replace(one, data=directory / f"server-{one.name}") for one in config.servers),
         witness=replace(config.witness, data=directory / "witness"),
-        engine=None,  # the stream is the old cluster's
+        engine=None,  # the JetStream stream belongs to the old cluster
         faculties=tuple(replace(one, data=directory / f"faculty-{one.id}") for one in config.faculties),
         parts=tuple(replace(one, data=directory / one.name) for one in config.parts),
     )

@@ -1,13 +1,13 @@
 """The directory of a cluster on one host.
 
-    D/aulario.toml        the configuration; written once if missing, then its owner's
-    D/aulario-rooms.csv   the rooms that `up --rooms` began with
+    D/aulario.toml        the configuration; generated if missing, never overwritten
+    D/aulario-rooms.csv   the initial rooms, from `up --rooms`
     D/server-a …          data directories (nodes.replication.datadir)
-    D/keys                who may talk (nodes.keys.public_keys)
+    D/keys                keys and the allow-list (nodes.keys.public_keys)
     D/logs/NAME.log       each process's log
-    D/run/cluster.toml    the configuration in force, options of `up` included
+    D/run/cluster.toml    the effective configuration, including the options of `up`
     D/run/processes.json  the processes that `up` started
-    D/run/holder.lock     held by the `up` that runs there
+    D/run/holder.lock     locked by the running `up`
 """
 
 from __future__ import annotations
@@ -48,50 +48,50 @@ ALONE_WITHIN_S = 10.0
 
 
 def config_path(directory: Path) -> Path:
-    """The configuration a person edits."""
+    """Return the path of the user-editable configuration file."""
     return directory / "aulario.toml"
 
 
 def run_directory(directory: Path) -> Path:
-    """The files of a running `up`."""
+    """Return the directory for the runtime files of `aulario up`."""
     return directory / "run"
 
 
 def log_directory(directory: Path) -> Path:
-    """The logs of the processes."""
+    """Return the directory for the processes' log files."""
     return directory / "logs"
 
 
 def config_in_force(directory: Path) -> ClusterConfig:
-    """The configuration of the cluster that runs in `directory`, or else the one it would start with. Raises
-    ConfigError."""
+    """Return the running cluster's configuration or, if it is stopped, that of its next start. Raise ConfigError."""
     return running_config(directory) or next_config(directory)
 
 
 def is_cluster(directory: Path) -> bool:
-    """Whether `directory` is a cluster's, running or not. Raises ConfigError."""
-    return _is_there(config_path(directory)) or running_config(directory) is not None
+    """Return whether `directory` holds a cluster, running or not. Raise ConfigError."""
+    return _exists(config_path(directory)) or running_config(directory) is not None
 
 
 def running_config(directory: Path) -> ClusterConfig | None:
-    """The configuration of the cluster that `up` runs in `directory`; None if none runs there. The file alone proves
-    nothing: an `up` that was killed leaves it behind. Raises ConfigError."""
+    """Return the configuration of the cluster that `up` is running in `directory`, or None. Raise ConfigError.
+
+    The lock is checked as well as the file, because a killed `up` leaves the file behind.
+    """
     path = run_directory(directory) / "cluster.toml"
-    if not _is_there(path) or is_free(run_directory(directory)):
+    if not _exists(path) or is_free(run_directory(directory)):
         return None
     return load(path, {}, {}, root=directory, names=faculty_names())  # already includes the environment
 
 
 def next_config(directory: Path) -> ClusterConfig:
-    """The configuration of the next start in `directory`: its file, overridden by the environment. Raises
-    ConfigError."""
+    """Return the configuration for the next start: the file, overridden by the environment. Raise ConfigError."""
     path = config_path(directory)
-    if not _is_there(path):
+    if not _exists(path):
         raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing")
     return load(path, os.environ, {}, names=faculty_names())
 
 
-def _is_there(path: Path) -> bool:
+def _exists(path: Path) -> bool:
     try:
         return path.exists()
     except OSError as error:
@@ -109,16 +109,17 @@ def prepare(
     engine: bool = False,
     overrides: Mapping[str, object],
 ) -> ClusterConfig:
-    """The configuration for `directory`, overridden by the options of this start.
+    """Return the configuration for `directory` with this run's options applied, creating the cluster if needed.
 
-    Without an `aulario.toml` one is written: a cluster on this host with a new cluster id, the term of the date, and
-    all of these options. With one, the options change this start only, and `rooms` is ignored.
+    If `aulario.toml` is missing, write one for a single-host cluster with a new cluster id, the term of today's date
+    and all these options. Otherwise the options apply to this run only, and `rooms` is ignored.
 
-    servers   how many; with an `aulario.toml`, as many as it has
-    pattern   one of PATTERNS or BOTH; without it the faculties of a new cluster speak async
+    servers   the number of servers; must match an existing `aulario.toml`
+    pattern   one of PATTERNS or BOTH; a new cluster's faculties default to async
     rooms     the text of a new cluster's catalog
-    engine    a NATS server on this host holds the log of a new cluster
-    Raises ConfigError, also if there are data of a cluster without its configuration, OSError.
+    engine    store a new cluster's log in a NATS server on this host
+
+    Raise OSError or ConfigError, the latter also if the directory holds cluster data but no configuration.
     """
     directory = directory.absolute()
     path = config_path(directory)
@@ -146,28 +147,28 @@ def prepare(
         )
         directory.mkdir(parents=True, exist_ok=True)
         with alone_in(directory):
-            _found(fresh, directory, rooms)
+            _create_cluster(fresh, directory, rooms)
     config = load(path, os.environ, overrides, names=faculty_names())
     if servers not in (None, len(config.servers)):
-        why = f"the cluster has {len(config.servers)} servers, not {servers}: its tables [[servers]] say which"
+        why = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
         raise ConfigError("", f"{path}: {why}")
     return _with_options(config, directory, base_port, faculties, pattern)
 
 
 def term_on(day: date) -> str:
-    """The name of the term of a day: 2026-1 from January to June, then 2026-2."""
+    """Return the name of the term that contains `day`: 2026-1 from January to June, then 2026-2."""
     return f"{day.year}-{1 if day.month <= 6 else 2}"
 
 
-def _found(fresh: ClusterConfig, directory: Path, rooms: str | None) -> None:
-    """Make a cluster, its configuration last. A cluster that another command has made meanwhile stays."""
+def _create_cluster(fresh: ClusterConfig, directory: Path, rooms: str | None) -> None:
+    """Create a cluster, writing its configuration last. Do nothing if another command created one meanwhile."""
     if config_path(directory).exists():
         return
     from nodes.rooms.faculty import program_registry
 
     _refuse_orphans(directory)
     for faculty in fresh.faculties:
-        program_registry.create(faculty.data)  # only for a new cluster: an older one may have given numbers
+        program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids
     if rooms is not None:
         write_whole(directory / ROOMS_FILE, rooms)
     write_whole(config_path(directory), render(fresh, directory))
@@ -175,34 +176,35 @@ def _found(fresh: ClusterConfig, directory: Path, rooms: str | None) -> None:
 
 @contextmanager
 def alone_in(directory: Path) -> Iterator[None]:
-    """Keep other commands from making a cluster, or its missing parts, in the same directory. Raises ConfigError if
-    another command takes longer than `ALONE_WITHIN_S`, OSError."""
+    """Lock a directory so that no other command creates a cluster, or missing parts of one, in it.
+
+    Raise OSError, or ConfigError if another command holds the lock for longer than `ALONE_WITHIN_S`.
+    """
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         if not is_taken(descriptor, ALONE_WITHIN_S):
-            raise ConfigError("", f"another command is making a cluster in {directory}: try again when it is done")
+            raise ConfigError("", f"another command is creating a cluster in {directory}: try again when it is done")
         yield
     finally:
         os.close(descriptor)
 
 
 def _refuse_orphans(directory: Path) -> None:
-    """Raise ConfigError if there is a log or a register: with a new configuration they would belong to another
-    cluster."""
+    """Raise ConfigError if the directory holds a log or register, which a new cluster id would not match."""
     for name in ("data.mdb", "register"):
         for found in sorted(directory.glob(f"*/{name}")):
             data = f"{directory} has data of a cluster ({found.parent.name})"
-            raise ConfigError("", f"{data}, and its aulario.toml is missing: put it back")
+            raise ConfigError("", f"{data}, and its aulario.toml is missing: restore that file")
 
 
 def trial_engine(config: ClusterConfig) -> EngineConfig:
-    """One NATS server on this host, on the port that the witness would have."""
+    """Return the settings of a single NATS server on this host, listening on the witness's port."""
     url = config.witness.endpoint.replace("tcp:", "nats:")
     return EngineConfig((url,), config.cluster_id.replace(".", "-"), replicas=1)
 
 
 def is_on_trial(config: ClusterConfig) -> bool:
-    """Whether `aulario up` runs the NATS server itself."""
+    """Return whether `aulario up` starts the NATS server itself."""
     return config.engine is not None and config.engine.urls == trial_engine(config).urls
 
 
@@ -214,7 +216,7 @@ def _with_options(
         chosen = tuple(replace(faculty, pattern=pattern_of(faculty.id, pattern)) for faculty in chosen)
     if base_port is None:
         return replace(config, faculties=chosen)
-    return _moved(replace(config, faculties=chosen), directory, base_port)
+    return _with_base_port(replace(config, faculties=chosen), directory, base_port)
 
 
 def _faculties(config: ClusterConfig, directory: Path, count: int) -> tuple[FacultyConfig, ...]:
@@ -228,8 +230,8 @@ def _faculties(config: ClusterConfig, directory: Path, count: int) -> tuple[Facu
     )
 
 
-def _moved(config: ClusterConfig, directory: Path, base_port: int) -> ClusterConfig:
-    """The same cluster on the ports from `base_port`."""
+def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> ClusterConfig:
+    """Return the configuration with all ports renumbered from `base_port`."""
     check_base_port(base_port)
     servers = tuple(
         replace(default_server(i, server.name, directory, base_port), data=server.data)
@@ -245,7 +247,7 @@ def _moved(config: ClusterConfig, directory: Path, base_port: int) -> ClusterCon
 
 
 def write_whole(path: Path, text: str) -> None:
-    """Replace a file atomically. If that fails, the old file stays, and the OSError names it."""
+    """Replace a file atomically. On failure, keep the old file and raise an OSError with its name."""
     partial = path.with_suffix(f".{os.getpid()}.part")
     with naming(path):
         try:
@@ -258,12 +260,12 @@ def write_whole(path: Path, text: str) -> None:
 
 
 def write_processes(directory: Path, processes: Mapping[str, Any]) -> None:
-    """Remember the processes that `up` started."""
+    """Record the processes that `up` started."""
     write_whole(run_directory(directory) / "processes.json", json.dumps(processes))
 
 
 def read_processes(directory: Path) -> Mapping[str, Any]:
-    """Process ids by process name, as written last; empty if `up` never ran."""
+    """Return the last recorded process ids by process name; empty if `up` never ran."""
     try:
         processes = json.loads((run_directory(directory) / "processes.json").read_text(encoding="utf-8"))
     except (FileNotFoundError, ValueError):

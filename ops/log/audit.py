@@ -45,7 +45,7 @@ VIOLATIONS_SHOWN_MAX = 20
 
 @click.group()
 def audit() -> None:
-    """Check what the logs say.
+    """Check the logs for rule violations.
 
     \b
     Example:
@@ -57,24 +57,25 @@ def audit() -> None:
 @click.argument("data_dirs", nargs=-1, type=LOG_DIRECTORY)
 @click.option("--dir", "directory", type=DIRECTORY, envvar="AULARIO_DIR", help="Check every server of this cluster.")
 @config_option
-@click.option("--receipts", type=FILE_THERE, help="Answers kept of `request`, `release` and `term close` (-o json).")
+@click.option("--receipts", type=FILE_THERE, help="Saved `-o json` output of `request`, `release`, `term close`.")
 @output_option(TABLE, JSON)
 def check(
     data_dirs: tuple[Path, ...], directory: Path | None, config_file: Path | None, receipts: Path | None, output: str
 ) -> None:
-    """Check the logs in DATA_DIRS against the rules, against one another and against receipts.
+    """Check the logs in DATA_DIRS against the rules, against each other and against saved receipts.
 
-    Rooms are conserved and none is granted twice, every transaction has one outcome, every epoch one primary;
-    the logs are equal as far as they go; every receipt stands in them as the event that the answer says, with its
-    rooms or counts, and so does every refusal kept without one. A receipt may lie beyond the end of one log if
-    another has it. What no log has is not checked: an answer's `copias`, `reason` and `elapsed_ms`, and the
-    `transaction_id` of a term's closing.
+    The check verifies that rooms are conserved and never granted twice, that every transaction has one outcome and
+    every epoch one primary, and that the logs are equal up to the end of the shortest.
 
-    On one of several machines the logs that are there are checked, and the others are named. A data directory that was
-    copied before its server first ran, on another machine, holds no log of that server.
+    With --receipts, every receipt must match its event, including its rooms or counts, and every refusal saved without
+    a receipt must appear in a log. A receipt may be beyond the end of one log if another log contains it. Fields that
+    logs do not store are not checked: `copias`, `reason`, `elapsed_ms`, and the `transaction_id` of a term closing.
 
-    Exit code 4 if a rule is broken or a server's data directory lacks its log, 3 if no server of the cluster is
-    on this machine, or none ran here.
+    If the cluster spans several machines, only local logs are checked and the others are listed. A data directory that
+    was copied before its server first ran on another machine does not count as that server's log.
+
+    Exit status 4 if a rule is violated or a server's log is missing; 3 if no server of the cluster is on this machine
+    or has ever run here.
 
     \b
     Examples:
@@ -85,7 +86,7 @@ def check(
     """
     not_here: dict[str, str] = {}
     if data_dirs:
-        _refuse_misuse(data_dirs)
+        _check_data_dirs(data_dirs)
     elif (standalone := standalone_log(directory or Path("cluster"), config_file)) is not None:
         data_dirs = (standalone,)
     is_cluster = not data_dirs
@@ -118,12 +119,15 @@ def check(
 
 
 def _verify(data_dirs: Sequence[Path]) -> None:
-    """Check the hash chains of all logs. Raises LogDamaged if any is damaged. It also names the sound logs, from which
-    a damaged one can be filled anew. Raises PermissionError if none is damaged but one may not be read."""
+    """Verify the hash chains of all logs.
+
+    Raise LogDamaged if any is damaged; the message also lists the intact logs, from which the others can be rebuilt.
+    Raise PermissionError if none is damaged but one is unreadable.
+    """
     damaged: list[LogDamaged] = []
     forbidden: list[PermissionError] = []
     sound: list[str] = []
-    with ThreadPoolExecutor() as pool:  # each log is read by a process of its own
+    with ThreadPoolExecutor() as pool:  # each thread waits for one verifier process
         checks = {data_dir: pool.submit(verify_in_child, data_dir) for data_dir in data_dirs}
     for data_dir, check in checks.items():
         try:
@@ -135,14 +139,13 @@ def _verify(data_dirs: Sequence[Path]) -> None:
             forbidden.append(error)
     if damaged:
         unread = [f"{error.filename}: {error.strerror}" for error in forbidden]
-        raise LogDamaged("; ".join([*map(str, damaged), *unread, *([f"sound: {', '.join(sound)}"] if sound else [])]))
+        raise LogDamaged("; ".join([*map(str, damaged), *unread, *([f"intact: {', '.join(sound)}"] if sound else [])]))
     if forbidden:
         raise forbidden[0]
 
 
-def _refuse_misuse(data_dirs: Sequence[Path]) -> None:
-    """Raises click's UsageError for options that exclude each other, and for a directory that is named twice: a log
-    proves nothing against itself."""
+def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
+    """Raise click.UsageError for conflicting options or a repeated directory, which would be compared with itself."""
     source_of = click.get_current_context().get_parameter_source
     for parameter, option in (("directory", "--dir"), ("config_file", "--config")):
         if source_of(parameter) is ParameterSource.COMMANDLINE:
@@ -151,12 +154,11 @@ def _refuse_misuse(data_dirs: Sequence[Path]) -> None:
     for data_dir in data_dirs:
         twin = seen.setdefault(data_dir.resolve(), data_dir)
         if twin is not data_dir:
-            raise click.UsageError(f"{twin} and {data_dir} are one directory: a log is compared with another one")
+            raise click.UsageError(f"{twin} and {data_dir} are the same directory: name each log only once")
 
 
 def _servers_here(config: ClusterConfig, which: str) -> tuple[list[ServerConfig], dict[str, str]]:
-    """The servers on this machine, and a sentence about each of the others, by its name. Raises Stopped if none is on
-    this machine."""
+    """Return the local servers, and a message for each remote server by name. Raise Stopped if none is local."""
     here = [server for server in config.servers if is_here(server)]
     not_here = [f"server-{server.name}" for server in config.servers if server not in here]
     if not here:
@@ -166,7 +168,7 @@ def _servers_here(config: ClusterConfig, which: str) -> tuple[list[ServerConfig]
 
 
 def _servers_of(data_dirs: Iterable[Path]) -> Iterator[ServerConfig]:
-    """The servers that have these data directories, by the configurations beside them."""
+    """Yield the server of each data directory, according to the configuration in its parent directory."""
     for data_dir in data_dirs:
         with suppress(ConfigError):
             if (server := server_of(data_dir, config_beside(data_dir))) is not None:
@@ -176,8 +178,11 @@ def _servers_of(data_dirs: Iterable[Path]) -> Iterator[ServerConfig]:
 def _without_copies(
     data_dirs: Sequence[Path], servers: Iterable[ServerConfig]
 ) -> tuple[tuple[Path, ...], dict[str, str]]:
-    """These directories without those that are copies of a server that runs on another machine, and a sentence about
-    each such server, by its name. Raises LogError, PermissionError, Stopped if no directory is left."""
+    """Drop the directories that are unused copies for servers running on other machines.
+
+    Return the remaining directories, and a message for each dropped server by name. Raise LogError, PermissionError, or
+    Stopped if no directory remains.
+    """
     hosts = {server: host for server in servers if (host := log_elsewhere(server)) is not None}
     copies = {
         f"server-{server.name}": f"server {server.name} never ran here: its log is on {host}"
@@ -191,8 +196,10 @@ def _without_copies(
 
 
 def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
-    """The broken rules of a log: of its epochs, its rooms, its groups, and of the answers that clients saw.
-    `commit_seq` is as for `committed`."""
+    """Return a log's violations of the epoch, room and chat group rules, and its conflicts with `observed` results.
+
+    Events are checked up to `commit_seq`, by default the log's own commit point.
+    """
     others = History(), Past()
     broken: list[BrokenRule] = []
 
@@ -208,19 +215,19 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 def check_logs(
     data_dirs: tuple[Path, ...], results: Results | None = None, not_here: Sequence[str] = (), held: int = 0
 ) -> dict[str, Any]:
-    """Check logs, compare them, and compare them with clients' `results`. Returns:
+    """Check logs, compare them, and compare them with clients' `results`. Return a dict:
 
-    ok                whether no rule is broken
-    logs              for each log its number of committed events, and its violations
+    ok                True if there are no violations
+    logs              each log's number of committed events and its violations
     logs_equal        whether all logs are equal up to `compared_to_seq`, the lowest commit point; None for one log
-    differ_at_seq     where they differ, if they do
+    differ_at_seq     the first event at which the logs differ; absent if they are equal
     not_here          the servers with logs on other machines
-    receipts          if there are results: their numbers, and their violations
+    receipts          counts and violations of `results`; absent without them
 
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `held` count
-    as committed even if the logs do not say so (`held_by_all`). Raises LogError, PermissionError.
+    as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
     """
-    told = results or Results()
+    saved = results or Results()
     outcomes = Outcomes()
     commit_seqs: dict[Path, int] = {}
     for path in data_dirs:
@@ -233,19 +240,19 @@ def check_logs(
     for path in (longest,) if differ_at is None else data_dirs:  # equal logs break the same rules
         with opened(path) as log:
             end = commit_seqs[path]
-            broken[path] = broken_rules(log, [seen for seen in told.seen if seen.seq <= end], end)
-            if told.refusals:
+            broken[path] = broken_rules(log, [seen for seen in saved.seen if seen.seq <= end], end)
+            if saved.refusals:
                 outcomes.take(committed(log, commit_seq=end))
-    against_clients = dict.fromkeys(one for found in broken.values() for one in found if one.rule == RECEIPT)
+    against_clients = dict.fromkeys(rule for found in broken.values() for rule in found if rule.rule == RECEIPT)
     logs = [
-        {"data": str(path), "events": end, "violations": _sentences(
-            one for one in broken.get(path, broken[longest]) if one.rule != RECEIPT and one.seq <= end
+        {"data": str(path), "events": end, "violations": _messages(
+            rule for rule in broken.get(path, broken[longest]) if rule.rule != RECEIPT and rule.seq <= end
         )}
         for path, end in commit_seqs.items()
     ]  # fmt: skip
-    later = receipts_beyond(commit_seqs[longest], told.seen)
-    refusals = outcomes.contradicting(told.refusals, are_all=not not_here)
-    unmatched = _sentences([*told.broken, *against_clients, *([] if not_here else later), *refusals])
+    later = receipts_beyond(commit_seqs[longest], saved.seen)
+    refusals = outcomes.contradicting(saved.refusals, are_all=not not_here)
+    unmatched = _messages([*saved.broken, *against_clients, *([] if not_here else later), *refusals])
     return {
         "ok": differ_at is None and not unmatched and not any(log["violations"] for log in logs),
         "logs_equal": None if len(data_dirs) == 1 else differ_at is None,
@@ -257,20 +264,19 @@ def check_logs(
     }
 
 
-def _sentences(broken: Iterable[BrokenRule]) -> list[str]:
+def _messages(broken: Iterable[BrokenRule]) -> list[str]:
     return [f"seq {seq}: {rule}: {sentence}" for seq, rule, sentence in broken]
 
 
 def first_difference(data_dirs: Sequence[Path]) -> int | None:
-    """The first event at which a log differs from the first log, among those that both committed; None if there is
-    none. """
+    """Return the first commonly committed event at which any log differs from the first log, or None."""
     differences = [_first_difference(data_dirs[0], other) for other in data_dirs[1:]]
     return min((seq for seq in differences if seq is not None), default=None)
 
 
-def _first_difference(one: Path, other: Path) -> int | None:
-    """Each batch's hash covers all before it: from the first difference on, all hashes differ."""
-    with opened(one) as log, opened(other) as other_log:
+def _first_difference(path: Path, other: Path) -> int | None:
+    """Find the first differing event by bisection. Hashes are chained, so all hashes after it differ too."""
+    with opened(path) as log, opened(other) as other_log:
 
         def do_differ(seq: int) -> bool:
             return log.stamp_at(seq) != other_log.stamp_at(seq)
@@ -290,21 +296,21 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
         click.echo(_comparison(findings))
     elif findings["not_here"]:
         click.echo("the logs could not be compared")
-    if (told := findings.get("receipts")) is not None:
-        _print_violations(_checked(told), told["violations"])
-        if told["beyond"] and findings["not_here"]:
-            lie = "lies" if told["beyond"] == 1 else "lie"
-            click.echo(f"{count(told['beyond'], 'receipt')} {lie} beyond the logs that are here: not checked")
+    if (receipts := findings.get("receipts")) is not None:
+        _print_violations(_receipts_summary(receipts), receipts["violations"])
+        if receipts["beyond"] and findings["not_here"]:
+            lie = "lies" if receipts["beyond"] == 1 else "lie"
+            click.echo(f"{count(receipts['beyond'], 'receipt')} {lie} beyond the logs that are here: not checked")
 
 
-def _checked(told: dict[str, Any]) -> str:
-    """The number of results that were checked."""
-    kinds = {kind: told.get(kind, 0) for kind in ("accepted", "refused", "released", "closed", "settled")}
+def _receipts_summary(receipts: dict[str, Any]) -> str:
+    """Return the summary line with the numbers of results checked and skipped."""
+    kinds = {kind: receipts.get(kind, 0) for kind in ("accepted", "refused", "released", "closed", "settled")}
     shown = ", ".join(f"{number} {kind}" for kind, number in kinds.items() if number)
     checked = f"{count(sum(kinds.values()), 'receipt')}{f' ({shown})' if shown else ''}"
-    if told["without_receipt"]:
-        checked += f" and {count(told['without_receipt'], 'refusal')} without one"
-    return f"{checked} checked, {count(told['passed_over'], 'other result')} passed over"
+    if receipts["without_receipt"]:
+        checked += f" and {count(receipts['without_receipt'], 'refusal')} without one"
+    return f"{checked} checked, {count(receipts['passed_over'], 'other result')} passed over"
 
 
 def _print_violations(about: str, violations: list[str]) -> None:

@@ -1,5 +1,4 @@
-"""Checkpoints that can prove something about a log: those beside it, those that other servers and the witness keep, and
-those that a person saved."""
+"""Collect the signed checkpoints for a log: its own, those stored on peer nodes, and those that a user saved."""
 
 from __future__ import annotations
 
@@ -26,20 +25,20 @@ from ops.log.reader import server_of
 
 BESIDE = "beside it"
 NODES_MAX = 64
-"""The most files of one `heads` directory that are read. A cluster has far fewer servers."""
+"""The maximum number of files read from one `heads` directory. A cluster has far fewer servers."""
 
 
 @dataclass(slots=True)
 class Evidence:
-    """The checkpoints that were found.
+    """The checkpoints and public keys found for a log.
 
-    held              the places of each checkpoint
-    history           the content of the log's own file of checkpoints; None if it is missing or cannot be read
-    is_history_read   False if that file cannot be read
-    damaged           sentences about files that have other content than checkpoints, or cannot be read
-    notes             sentences about places that are not on this machine
+    held              the locations of each checkpoint
+    history           the content of the log's own checkpoint file; None if it is missing or unreadable
+    is_history_read   False if that file is unreadable
+    damaged           messages about checkpoint files that are corrupt or unreadable
+    notes             messages about minor problems, such as locations on other machines
     keys              raw Ed25519 public keys, by server
-    against           checkpoints that a person saved, by file
+    against           checkpoints that a user saved, by file
     """
 
     held: dict[SignedCheckpoint, list[str]] = field(default_factory=dict)
@@ -51,26 +50,26 @@ class Evidence:
     against: dict[Path, list[Saved]] = field(default_factory=dict)
 
     def is_genuine(self, signed: SignedCheckpoint) -> bool:
-        """Whether a known key of its server signed a checkpoint."""
+        """Return whether a checkpoint is signed by a known key of its server."""
         return self.key_of(signed) is not None
 
     def key_of(self, signed: SignedCheckpoint) -> bytes | None:
-        """The known key of its server that signed a checkpoint; None if there is none."""
+        """Return the known server key that signed a checkpoint, or None."""
         keys = self.keys.get(signed.checkpoint.node, ())
         return next((key for key in keys if is_signed_by(signed, [key])), None)
 
     def genuine(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
-        """The genuine checkpoints with their places, in the order of sequence numbers."""
+        """Return the checkpoints signed by known keys, with their locations, in sequence order."""
         in_order = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
         return {signed: where for signed, where in in_order if self.is_genuine(signed)}
 
     def with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
-        """The checkpoints that no known key signed, with their places, but without forged ones."""
+        """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
         forged = {one.signed for saved in self.against.values() for one in filter(is_forged, saved)}
         return {one: where for one, where in self.held.items() if one not in forged and not self.is_genuine(one)}
 
     def add(self, signed: Iterable[SignedCheckpoint], where: str) -> None:
-        """Add checkpoints of one place."""
+        """Record checkpoints found at the location `where`."""
         for one in signed:
             places = self.held.setdefault(one, [])
             if where not in places:
@@ -80,33 +79,33 @@ class Evidence:
 def evidence(
     data: Path, config: ClusterConfig | None, against: Sequence[Path] = (), keys: Sequence[PublicKeys] = ()
 ) -> Evidence:
-    """All checkpoints on this machine that are about the log in `data`. Collect them before you read the log, which may
-    grow meanwhile.
+    """Collect all checkpoints on this machine for the log in `data`.
 
-    If `data` belongs to a server of the cluster `config`, the checkpoints that the others keep count, too. The keys are
-    `keys` and those of the allow-list. Raises Stopped for a file of `against` without checkpoints.
+    Call this before reading the log, which may grow meanwhile. If `data` belongs to a server in `config`, include the
+    checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise Stopped if a file
+    in `against` contains no checkpoints.
     """
     found = Evidence()
-    _take_keys(found, data, config, keys)
-    _take_history(found, data)
-    _take_heads(found, data, BESIDE)
+    _add_keys(found, data, config, keys)
+    _add_history(found, data)
+    _add_heads(found, data, BESIDE)
     if config is not None and (own := server_of(data, config)) is not None:
         others = {f"server {server.name}": server.data for server in config.servers if server != own}
         if config.engine is None:
             others["the witness"] = config.witness.data
         for name, directory in others.items():
             if directory.is_dir():
-                _take_heads(found, directory, f"kept by {name}")
+                _add_heads(found, directory, f"kept by {name}")
             else:
-                found.notes.append(f"what {name} keeps is not on this host")
+                found.notes.append(f"the checkpoints kept by {name} are not on this host")
     for path in against:
         found.against[path] = read_saved(path)
         found.add([saved.signed for saved in found.against[path]], str(path))
     return found
 
 
-def _take_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
-    """Add the public keys. Problems of the allow-list become notes, unless the cluster has no keys."""
+def _add_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
+    """Add the public keys. Allow-list problems become notes, unless the cluster runs without keys."""
     allowed: tuple[PublicKeys, ...] = ()
     if (backup := backup_containing(data)) is not None:
         allowed = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
@@ -119,9 +118,11 @@ def _take_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: 
             found.keys.setdefault(public.principal.name, []).append(public.signing)
 
 
-def _take_history(found: Evidence, data: Path) -> None:
-    """Add the log's own file of checkpoints. An incomplete record at its end is no damage: a power cut may have torn
-    it, or it is being written."""
+def _add_history(found: Evidence, data: Path) -> None:
+    """Add the log's own checkpoint file.
+
+    An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.
+    """
     path = history_path(data)
     try:
         records = found.history = read(path, HISTORY_BYTES_MAX)
@@ -140,9 +141,11 @@ def _take_history(found: Evidence, data: Path) -> None:
         found.damaged.append(_no_checkpoints(path, records.torn))
 
 
-def _take_heads(found: Evidence, directory: Path, where: str) -> None:
-    """Add the newest checkpoints of each server that a directory keeps. Their files are replaced as a whole, so an
-    empty one is damaged."""
+def _add_heads(found: Evidence, directory: Path, where: str) -> None:
+    """Add each server's newest checkpoints stored in `directory`.
+
+    These files are replaced atomically, so an empty one counts as damaged.
+    """
     try:
         paths = sorted(path for path in (directory / HEADS_DIRECTORY).iterdir() if not path.name.startswith("."))
     except FileNotFoundError:

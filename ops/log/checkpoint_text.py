@@ -1,7 +1,8 @@
-"""Signed checkpoints as text, for people to keep: one JSON object on each line, with binary fields in hexadecimal.
+"""The text format of saved checkpoints: one JSON object per line, with binary fields in hexadecimal.
 
-`key` is the Ed25519 public key that signed the checkpoint, null if it was not known. It does not prove who signed. But
-a signature that does not match it is forged. """
+`key` is the Ed25519 public key that signed the checkpoint, or null if it was unknown. It does not identify the signer,
+but a signature that does not match it is forged.
+"""
 
 from __future__ import annotations
 
@@ -19,19 +20,19 @@ _FIELDS: Final = (*Checkpoint._fields, "signature")
 
 
 class Saved(NamedTuple):
-    """A checkpoint that a person saved, and the raw public key that it names as its signer's."""
+    """A checkpoint that a user saved, and the raw public key recorded as its signer."""
 
     signed: SignedCheckpoint
     key: bytes | None
 
 
 def is_forged(saved: Saved) -> bool:
-    """Whether the signature does not match the key that the checkpoint itself names."""
+    """Return whether the signature fails to match the key saved with the checkpoint."""
     return saved.key is not None and not is_signed_by(saved.signed, [saved.key])
 
 
 def to_plain(signed: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
-    """The object that `aulario log checkpoint` prints."""
+    """Return a checkpoint as the JSON object that `aulario log checkpoint` prints."""
     checkpoint = signed.checkpoint
     return {
         **checkpoint._asdict(),
@@ -42,7 +43,7 @@ def to_plain(signed: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
 
 
 def read_saved(path: Path) -> list[Saved]:
-    """The checkpoints in a file, one on each line. Raises Stopped with a sentence that names the first wrong line."""
+    """Read the checkpoints in a file, one per line. Raise Stopped with the number of the first invalid line."""
     try:
         with path.open("rb") as file:
             lines = lines_in(file.read(FILE_BYTES_MAX))
@@ -66,4 +67,4 @@ def _parsed(path: Path, number: int, line: str) -> Saved:
         key = plain.get("key")
         return Saved(signed, None if key is None else bytes.fromhex(key))
     except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
-        raise Stopped(f"{path}: line {number}: this is no checkpoint of `aulario log checkpoint`", USAGE) from None
+        raise Stopped(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

@@ -1,7 +1,8 @@
-"""Reading logs in a child process, which sends its results to its parent.
+"""Read logs in a child process, which sends the results to its parent.
 
-LMDB maps its file into memory, so a truncated or damaged file can kill the process that reads it (SIGBUS). Then only
-the child dies, and its parent reports a damaged log. """
+LMDB memory-maps its file, so a truncated or damaged file can kill the reading process (SIGBUS). This way only the child
+dies, and the parent reports a damaged log.
+"""
 
 from __future__ import annotations
 
@@ -27,33 +28,34 @@ TOLD_TO_END: Final = (signal.SIGINT, signal.SIGTERM)
 
 _ITEM, _ERROR, _END = range(3)
 _Item = TypeVar("_Item")
-_Found = TypeVar("_Found")
+_Result = TypeVar("_Found")
 
 
 class ChildEnded(Exception):
-    """The child was ended from outside, which says nothing about the log. `exit_code` is what a shell would see."""
+    """The child was terminated for a reason unrelated to the log. `exit_code` is the status a shell would report."""
 
     def __init__(self, path: Path, exit_code: int) -> None:
-        super().__init__(f"the process that read {_name_of(path)} was ended: exit status {exit_code}")
+        super().__init__(f"the process reading {_name_of(path)} was terminated: exit status {exit_code}")
         self.exit_code = exit_code
 
 
 class Child(Generic[_Item]):
-    """An iterator over what `read()` yields in a child process. It raises what `read()` raises there.
+    """Iterate over the items that `read()` yields in a child process, re-raising its exceptions.
 
-    If the log kills the child, LogDamaged is raised, which names `path`: the data directory of the log, or the
-    directory of its cluster. If the child ends in another way, ChildEnded is raised.
+    If reading the log kills the child, raise LogDamaged naming `path`, the log's data directory or its cluster's
+    directory. If the child dies for another reason, raise ChildEnded.
 
-    The child is a fork, which takes milliseconds. A process with threads or sockets must use `afresh`: then the child
-    is a new process, and `read` is pickled. The child waits while its results are not taken, and ends with the thread
-    that started it. """
+    By default the child is forked, which takes milliseconds. A process with threads or sockets must pass `afresh` to
+    spawn a new interpreter instead; `read` is then pickled. The child blocks until its results are consumed, and exits
+    with the thread that started it.
+    """
 
     def __init__(self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False) -> None:
         context = get_context("spawn") if afresh else get_context("fork")
         self._path = path
-        self._found, give = context.Pipe(duplex=False)
+        self._pipe, give = context.Pipe(duplex=False)
         self._process = context.Process(target=_send, args=(give, os.getpid(), read), daemon=True)
-        with only_while_waiting():  # a child that is starting would print a traceback
+        with only_while_waiting():  # defer interrupts: a child interrupted during startup prints a traceback
             self._process.start()
             give.close()
 
@@ -62,9 +64,9 @@ class Child(Generic[_Item]):
 
     def __next__(self) -> _Item:
         try:
-            kind, what = self._found.recv()
+            kind, what = self._pipe.recv()
         except EOFError:
-            raise self._end() from None
+            raise self._exit_error() from None
         if kind == _ERROR:
             raise what
         if kind == _END:
@@ -72,11 +74,11 @@ class Child(Generic[_Item]):
         return what  # type: ignore[no-any-return]
 
     def close(self) -> None:
-        """End the child at once. Any thread may call this."""
+        """Kill the child. Safe to call from any thread."""
         self._process.kill()
         self._process.join()
 
-    def _end(self) -> LogDamaged | ChildEnded:
+    def _exit_error(self) -> LogDamaged | ChildEnded:
         self._process.join()
         code = self._process.exitcode or 0
         if -code in DEADLY_DAMAGE:
@@ -86,9 +88,12 @@ class Child(Generic[_Item]):
 
 
 def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
-    """What `read()` yields in a child of this command, see `Child`. SIGINT and SIGTERM end both with 130, even if a
-    shell started the command in the background. Raises click's Exit if the child is ended from outside."""
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if it is ignored, the exit status of a child is lost
+    """Yield the items that `read()` yields in a child process (see `Child`).
+
+    SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background. Raise
+    click's Exit if the child is terminated externally.
+    """
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # ignoring SIGCHLD would discard the child's exit status
     for number in TOLD_TO_END:
         signal.signal(number, signal.default_int_handler)
     child = Child(path, read)
@@ -100,14 +105,14 @@ def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[
         child.close()
 
 
-def from_child(path: Path, read: Callable[[], _Found]) -> _Found:
-    """What `read()` returns in a child of this command, see `all_from_child`."""
+def from_child(path: Path, read: Callable[[], _Result]) -> _Result:
+    """Call `read()` in a child process and return its result. Errors are handled as in `all_from_child`."""
     [found] = all_from_child(path, lambda: iter((read(),)))
     return found
 
 
 def _send(found: Connection[Any, Any], parent: int, read: Callable[[], Iterator[Any]]) -> None:
-    """The main function of the child. It ignores Ctrl-C, which its parent handles."""
+    """Run `read` in the child and send its items to the parent. Ctrl-C is left to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
@@ -118,7 +123,7 @@ def _send(found: Connection[Any, Any], parent: int, read: Callable[[], Iterator[
             found.send((_ITEM, item))
         found.send((_END, None))
     except BrokenPipeError:
-        pass  # the parent needs no more
+        pass  # the parent has stopped reading
     except Exception as error:  # noqa: BLE001 - the parent raises it
         error.add_note("".join(format_exception(error)))
         found.send((_ERROR, error))

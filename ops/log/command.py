@@ -1,4 +1,4 @@
-"""`aulario log`: read the event log in a node's data directory, of a stopped node or of a running one."""
+"""`aulario log`: read the event log in the data directory of a running or stopped node."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
 TAIL_EVENTS_MAX = 100_000
 FOLLOW_POLL_S = 0.2
 PORTION_EVENTS = 1_000
-"""The number of events that are taken from the child at once."""
+"""The number of events that the child process sends per message."""
 
 _Event = TypeVar("_Event")
-_Spell: TypeAlias = Callable[[Exporter, Batch], Iterator[_Event]]
-_Portion = TypeVar("_Portion")
+_Convert: TypeAlias = Callable[[Exporter, Batch], Iterator[_Event]]
+_Chunk = TypeVar("_Portion")
 
 data_dir_argument = click.argument("data_dir", type=LOG_DIRECTORY)
 
@@ -53,15 +53,18 @@ def log() -> None:
 
 @log.command()
 @data_dir_argument
-@click.option("-n", "--lines", type=click.IntRange(0, TAIL_EVENTS_MAX), default=10, show_default=True, help="How many.")
-@click.option("-f", "--follow", is_flag=True, help="Go on with what is committed from now on, until Ctrl-C.")
+@click.option("-n", "--lines", type=click.IntRange(0, TAIL_EVENTS_MAX), default=10, show_default=True,
+              help="The number of events to print.")  # fmt: skip
+@click.option("-f", "--follow", is_flag=True, help="Keep printing events as they are committed, until Ctrl-C.")
 @output_option(TABLE, JSON, CSV)
 def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
     """Print the last committed events.
 
-    With --follow a log that is replaced, as where its server was rebuilt, is followed on: what comes after the last
-    event that was printed is printed once the new log has come so far, and stderr says that it was replaced. Exit code
-    4 if the new one is another cluster's or server's, if its history is another one, or if for a minute there is none.
+    If the log is replaced during --follow, for example because its server is rebuilt, a notice goes to stderr and
+    output resumes after the last printed event once the new log has caught up.
+
+    Exit status 4 if the new log belongs to another cluster or server or has a different history, or if the log is
+    missing for a minute.
 
     \b
     Examples:
@@ -70,7 +73,7 @@ def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
     """
     read = partial(_tail, data_dir, lines, follow)
     if output == TABLE:
-        for events in _while_read(all_from_child(data_dir, partial(read, Exporter.feed))):
+        for events in _while_stdout_open(all_from_child(data_dir, partial(read, Exporter.feed))):
             _print_table(events)
     else:
         _print_text(data_dir, partial(read, _rows), output)
@@ -82,7 +85,7 @@ def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
 @click.argument("last_seq", type=click.IntRange(1), required=False)
 @output_option(JSON, TABLE, CSV)
 def show(data_dir: Path, seq: int, last_seq: int | None, output: str) -> None:
-    """Print the committed event SEQ, or all from SEQ to LAST_SEQ.
+    """Print the committed event SEQ, or the events from SEQ to LAST_SEQ.
 
     \b
     Examples:
@@ -103,12 +106,12 @@ def show(data_dir: Path, seq: int, last_seq: int | None, output: str) -> None:
 @data_dir_argument
 @output_option(JSON, CSV)
 def export(data_dir: Path, output: str) -> None:
-    """Print every committed event, one JSON object a line (or CSV).
+    """Print every committed event, as one JSON object per line or as CSV.
 
-    Each has seq, epoch, ts (µs), actor, type, hash (of its batch) and body.
+    Each event has seq, epoch, ts (µs), actor, type, hash (of its batch) and body.
 
-    A Reserved or Denied event has the program's registered name as program. If the request came with another name, that
-    one is in asked_as.
+    In Reserved and Denied events, program is the program's registered name. If the request used a different name, it is
+    in asked_as.
 
     \b
     Examples:
@@ -122,48 +125,55 @@ log.add_command(verify)
 log.add_command(checkpoint)
 
 
-def _tail(data_dir: Path, lines: int, follow: bool, spell: _Spell[_Event]) -> Iterator[Sequence[_Event] | None]:
-    """The last events. With `follow`, the events of each new batch come next, and None at every look at the log."""
+def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
+    """Yield the last events, then with `follow` the events of each new batch, and None at every poll."""
     exporter = Exporter()
     with closing(FollowedLog(data_dir, partial(click.echo, err=True))) as log:
         first_seq = log.commit_seq() - lines + 1
-        yield tuple(deque(_events(exporter, log.news(), first_seq, spell), maxlen=lines))
+        yield tuple(deque(_events(exporter, log.news(), first_seq, convert), maxlen=lines))
         while follow:
             time.sleep(FOLLOW_POLL_S)
             yield None
             for batch in log.news():
-                yield tuple(spell(exporter, batch))
+                yield tuple(convert(exporter, batch))
 
 
-def _while_read(portions: Iterable[_Portion | None]) -> Iterator[_Portion]:
-    """Portions without the Nones between them. Raises OutputLost if the reader of stdout has closed it."""
-    for portion in portions:
-        if portion is None:
+def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
+    """Yield the chunks that are not None. At each None, raise OutputLost if the reader has closed stdout."""
+    for chunk in chunks:
+        if chunk is None:
             rest(0)
         else:
-            yield portion
+            yield chunk
 
 
-def _between(data_dir: Path, first_seq: int, last_seq: int | None, spell: _Spell[_Event]) -> Iterator[Sequence[_Event]]:
-    """Portions of the committed events `first_seq` to `last_seq` (None: to the end). The names of rooms come from
-    earlier events, so the log is read from its beginning. Raises Stopped if `last_seq` is beyond its end."""
+def _between(
+    data_dir: Path, first_seq: int, last_seq: int | None, convert: _Convert[_Event]
+) -> Iterator[Sequence[_Event]]:
+    """Yield the committed events from `first_seq` to `last_seq` (None for the end) in chunks.
+
+    The log is read from the start, because room names come from earlier events. Raise Stopped if `last_seq` is beyond
+    the commit point.
+    """
     with opened(data_dir) as log:
         commit_seq = log.commit_seq()
         if last_seq is not None and last_seq > commit_seq:
             raise Stopped(f"{data_dir} is committed up to seq {commit_seq}; {last_seq} is not there yet", USAGE)
         number = None if last_seq is None else last_seq - first_seq + 1
-        events = islice(_events(Exporter(), committed(log), first_seq, spell), number)
-        while portion := tuple(islice(events, PORTION_EVENTS)):
-            yield portion
+        events = islice(_events(Exporter(), committed(log), first_seq, convert), number)
+        while chunk := tuple(islice(events, PORTION_EVENTS)):
+            yield chunk
 
 
-def _events(exporter: Exporter, batches: Iterable[Batch], first_seq: int, spell: _Spell[_Event]) -> Iterator[_Event]:
-    """What `spell` makes of the events from `first_seq` on."""
+def _events(
+    exporter: Exporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[_Event]
+) -> Iterator[_Event]:
+    """Yield the events from `first_seq` on, converted by `convert`."""
     for batch in batches:
         if batch.last_seq < first_seq:
             exporter.skip(batch)
         else:
-            yield from islice(spell(exporter, batch), max(0, first_seq - batch.first_seq), None)
+            yield from islice(convert(exporter, batch), max(0, first_seq - batch.first_seq), None)
 
 
 def _print_table(events: Iterable[dict[str, Any]]) -> None:
@@ -171,14 +181,14 @@ def _print_table(events: Iterable[dict[str, Any]]) -> None:
 
 
 def _print_text(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None]], output: str) -> None:
-    """Print the events that `read` yields in a child, as JSON or CSV. The child also makes the text."""
+    """Print the events that `read` yields as JSON or CSV. Both reading and formatting run in a child process."""
 
     def texts() -> Iterator[str | None]:
         text_of = csv_text if output == CSV else _json_lines
         return (None if rows is None else text_of(rows) for rows in read())
 
-    print_rows((), COLUMNS, output)  # the header of CSV
-    sys.stdout.writelines(_while_read(all_from_child(data_dir, texts)))
+    print_rows((), COLUMNS, output)  # prints only the CSV header
+    sys.stdout.writelines(_while_stdout_open(all_from_child(data_dir, texts)))
     sys.stdout.flush()
 
 

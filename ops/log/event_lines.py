@@ -1,4 +1,4 @@
-"""Exported events as short rows of a table."""
+"""Summarize exported events as table rows."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ ROOM_LISTS = ("classrooms", "labs", "mobile")
 
 
 def row(event: Mapping[str, Any]) -> dict[str, Any]:
-    """The columns of an event. Lists of rooms become their lengths; `log show` has all details. The body of another
-    application's event is printed as it is."""
+    """Return the table row for an event.
+
+    Room lists are reduced to counts; `log show` prints the details. Bodies of other applications' events are printed
+    unchanged.
+    """
     body = event["body"]
     return {
         "seq": event["seq"],

@@ -1,4 +1,4 @@
-"""Following a server's log as it grows, even if it is replaced because the server was rebuilt."""
+"""Follow a server's log as it grows, even when it is replaced because the server was rebuilt."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from ops.log.reader import committed
 from ops.terminal.exits import INTEGRITY, Stopped
 
 GONE_MAX_S = 60.0
-"""How long to wait for another log if the file is gone."""
+"""How long to wait for a replacement after the log file disappears."""
 
 
 class FollowedLog:
-    """The committed batches of the log in a data directory, each once and in order.
+    """Read the committed batches of a growing log, each once and in order.
 
-    Reading begins after the batch that ends at `after`. If the log is replaced, reading goes on in the new one after
-    the last batch that was given. The hash of that batch shows that the history is the same. `tell` is called with a
-    sentence when the log is gone or was replaced.
+    Reading starts after the batch that ends at `after`. If the log is replaced, reading continues in the new log after
+    the last batch yielded, whose hash proves that both logs share a history. `tell` is called with a message when the
+    log disappears or is replaced.
     """
 
     def __init__(
@@ -33,39 +33,39 @@ class FollowedLog:
         clock: Callable[[], float] = time.monotonic,
         after: Head = EMPTY,
     ) -> None:
-        """Raises LogError, PermissionError. `clock` gives seconds."""
+        """Open the log; `clock` returns seconds. Raise LogError or PermissionError."""
         self._data_dir = data_dir
-        self._tell = tell
+        self._notify = tell
         self._clock = clock
         self._head = after
         self._gone_since_s: float | None = None
-        # Note the file's number before opening it. If the file is replaced in between, the next call of `news` notices
-        # it. While a log is open, no other file gets its number.
+        # Record the inode before opening the file, so that the next call of `news` detects a replacement in between.
+        # An inode is not reused while its file is open.
         self._file, _ = _file_in(data_dir)
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
         self._read: tuple[int, int] | None = None
-        """When the file was written last, and by which write, at the time when all of it was read."""
+        """The file's modification time and newest write when it was last read to the end."""
         self._identity = self._log.identity
 
     def news(self) -> Iterator[Batch]:
-        """The batches that were committed since the last call. The first call gives all.
+        """Yield the batches committed since the last call, or all batches on the first call.
 
-        Raises LogMissing if there is no log for GONE_MAX_S, WrongCluster if the new log belongs to another cluster or
-        server, Stopped if it has another history, or LogError.
+        Raise LogMissing if the log is missing for GONE_MAX_S, WrongCluster if its replacement belongs to another
+        cluster or server, Stopped if the replacement has a different history, or LogError.
         """
         file, written_ns = _file_in(self._data_dir)
         if self._log is not None and (newest := (written_ns, self._log.newest_write())) != self._read:
             yield from self._unread(self._log)  # even if its file was removed
             self._read = newest
         if file is None:
-            self._miss()
+            self._on_missing()
             return
         self._gone_since_s = None
         if file != self._file:
             self._reopen(file)
 
     def commit_seq(self) -> int:
-        """The last committed event; 0 while the log is gone."""
+        """Return the sequence number of the last committed event, or 0 while the log is missing."""
         return 0 if self._log is None else self._log.commit_seq()
 
     def close(self) -> None:
@@ -82,20 +82,20 @@ class FollowedLog:
                 return  # the new log does not have that batch yet
             if head_of(last) != self._head:
                 raise Stopped(
-                    f"the log in {self._data_dir} has another history than the one that was followed up to seq "
+                    f"the log in {self._data_dir} has a different history than the one followed up to seq "
                     f"{self._head.seq}", INTEGRITY,
                 )  # fmt: skip
         for batch in batches:
             self._head = head_of(batch)
             yield batch
 
-    def _miss(self) -> None:
+    def _on_missing(self) -> None:
         now_s = self._clock()
         if self._gone_since_s is None:
             self._gone_since_s = now_s
-            self._tell(f"the log in {self._data_dir} is gone: waiting {GONE_MAX_S:g} s for another one in its place")
+            self._notify(f"the log in {self._data_dir} is gone: waiting {GONE_MAX_S:g} s for a replacement")
         elif now_s - self._gone_since_s >= GONE_MAX_S:
-            raise LogMissing(f"the log in {self._data_dir} is gone, and no other one came within {GONE_MAX_S:g} s")
+            raise LogMissing(f"the log in {self._data_dir} is gone, and was not replaced within {GONE_MAX_S:g} s")
 
     def _reopen(self, file: tuple[int, int]) -> None:
         self.close()  # before opening: both logs may share LMDB's lock file
@@ -103,22 +103,22 @@ class FollowedLog:
             log = LmdbLog.open(self._data_dir, readonly=True)
         except LogMissing:
             self._file = None
-            self._miss()
+            self._on_missing()
             return
         self._log, self._file, self._read = log, file, None
         found, followed = log.identity, self._identity
         if (found.cluster_id, found.node) != (followed.cluster_id, followed.node):
             raise WrongCluster(
                 f"the log in {self._data_dir} was replaced by that of server {found.node!r} of cluster "
-                f"{found.cluster_id!r}; server {followed.node!r} of cluster {followed.cluster_id!r} was followed"
+                f"{found.cluster_id!r}; expected server {followed.node!r} of cluster {followed.cluster_id!r}"
             )
         commit_seq, seq = log.commit_seq(), self._head.seq
-        behind = f" once it is committed so far (now up to seq {commit_seq})" if commit_seq < seq else ""
-        self._tell(f"the log in {self._data_dir} was replaced: going on in the new one after seq {seq}{behind}")
+        behind = f" once it has caught up (now at seq {commit_seq})" if commit_seq < seq else ""
+        self._notify(f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{behind}")
 
 
 def _file_in(data_dir: Path) -> tuple[tuple[int, int] | None, int]:
-    """The device and inode of the log file in a directory, None if there is none, and when it was written last (ns)."""
+    """Return the log file's (device, inode) and modification time in ns, or (None, 0) if it is missing."""
     try:
         status = (data_dir / DATA_FILE).stat()
     except (FileNotFoundError, NotADirectoryError):

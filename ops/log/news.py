@@ -1,4 +1,4 @@
-"""New batches of a server's log, as a child process sends them to the pages."""
+"""Stream a server's newly committed batches from a child process to the web interface."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from ops.log.follow import FollowedLog
 
 POLL_S: Final = 0.2
 SILENT_S: Final = 0.8
-"""After so long, it is also said that nothing is new."""
+"""Send an empty update after this long without new batches, as a heartbeat."""
 
 PORTION_BATCHES: Final = 500
 
 
 class News(NamedTuple):
-    """Committed batches, as they are stored. `end_seq` is the last committed event of the log, and `is_all` says
-    whether the batches reach it. `trouble` is a sentence if the log is gone or was replaced, until new batches come."""
+    """An update with newly committed batches, in their stored encoding.
+
+    `end_seq` is the log's last committed event, and `is_all` is true if the batches reach it. `trouble` reports that
+    the log is missing or was replaced, until new batches arrive.
+    """
 
     batches: tuple[bytes, ...]
     end_seq: int
@@ -29,22 +32,21 @@ class News(NamedTuple):
 
 
 def news_of(data_dir: Path, after: Head = EMPTY) -> Iterator[News]:
-    """The log in a data directory after the batch that ends there, then news every POLL_S if there are any. Raises
-    what FollowedLog raises."""
-    told: list[str] = []
+    """Yield the batches that follow `after`, then poll for more every POLL_S. Errors of `FollowedLog` propagate."""
+    notices: list[str] = []
     troubles = 0
     due_s = time.monotonic()
-    with closing(FollowedLog(data_dir, told.append, after=after)) as log:
+    with closing(FollowedLog(data_dir, notices.append, after=after)) as log:
         while True:
-            portion: list[bytes] = []
+            chunk: list[bytes] = []
             for batch in log.news():
-                told.clear()
-                portion.append(batch.data)
+                notices.clear()
+                chunk.append(batch.data)
                 due_s = time.monotonic()
-                if len(portion) == PORTION_BATCHES:
-                    yield News(tuple(portion), log.commit_seq(), is_all=False)
-                    portion.clear()
-            if time.monotonic() >= due_s or len(told) != troubles:
-                troubles, due_s = len(told), time.monotonic() + SILENT_S
-                yield News(tuple(portion), log.commit_seq(), is_all=True, trouble=told[-1] if told else None)
+                if len(chunk) == PORTION_BATCHES:
+                    yield News(tuple(chunk), log.commit_seq(), is_all=False)
+                    chunk.clear()
+            if time.monotonic() >= due_s or len(notices) != troubles:
+                troubles, due_s = len(notices), time.monotonic() + SILENT_S
+                yield News(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
             time.sleep(POLL_S)

@@ -1,5 +1,7 @@
-"""Reading a server's log from outside, whether the server runs or not. A damaged log can kill the process that reads
-it, so commands and pages read logs in a child process (ops.log.child)."""
+"""Read a server's log from another process, whether or not the server is running.
+
+A damaged log can kill its reader, so commands and pages call these functions in a child process (`ops.log.child`).
+"""
 
 from __future__ import annotations
 
@@ -28,10 +30,10 @@ _Projection = TypeVar("_Projection", bound=Projection)
 
 
 class LogDirectory(click.Path):
-    """An argument that names a data directory or a backup; its value is the directory that contains the log.
+    """A click parameter that accepts a data directory or a backup, and converts it to the log's directory.
 
-    A directory without a log is a usage error, unless it belongs to a server or a backup: then the log has been lost,
-    and LogMissing is raised.
+    A directory without a log is a usage error, unless it belongs to a server or a backup. In that case the log was
+    lost, and LogMissing is raised.
     """
 
     def __init__(self) -> None:
@@ -80,13 +82,13 @@ def standalone_log(directory: Path, config_file: Path | None) -> Path | None:
 
 
 def config_beside(data_dir: Path) -> ClusterConfig | None:
-    """The configuration in the directory above a data directory; None if there is none. Raises ConfigError."""
+    """Return the configuration in the parent of a data directory, or None. Raise ConfigError."""
     directory = data_dir.absolute().parent
     return config_in_force(directory) if config_path(directory).exists() else None
 
 
 def server_of(data_dir: Path, config: ClusterConfig | None) -> ServerConfig | None:
-    """The server of a cluster that has this data directory, if any."""
+    """Return the configured server that uses this data directory, or None."""
     servers = () if config is None else config.servers
     return next((server for server in servers if server.data.resolve() == data_dir.resolve()), None)
 
@@ -141,8 +143,7 @@ def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
 
 
 def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) -> Iterator[Batch]:
-    """The committed batches, from the one with the event `from_seq` to `commit_seq`, by default the log's own commit
-    point."""
+    """Yield the batches from the one containing `from_seq` up to `commit_seq` (default: the log's commit point)."""
     if commit_seq is None:
         commit_seq = log.commit_seq()
     for batch in log.batches(from_seq):
@@ -152,29 +153,31 @@ def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) ->
 
 
 def logs_here(config: ClusterConfig) -> list[Path]:
-    """The data directories of the servers whose logs are on this machine. Raises Stopped if none is."""
-    return _any([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
+    """Return the data directories of the server logs on this machine. Raise Stopped if there are none."""
+    return _require_logs([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
 
 
 def logs_that_ran(config: ClusterConfig, here: Sequence[Path]) -> list[Path]:
-    """The logs here without copies that were made before their servers first ran on other machines. Raises LogError,
-    PermissionError, Stopped if none is left."""
-    return _any([one.data for one in config.servers if one.data in here and log_elsewhere(one) is None])
+    """Return the logs in `here`, except copies made before their server first ran on another machine.
+
+    Raise LogError, PermissionError, or Stopped if none remains.
+    """
+    return _require_logs([one.data for one in config.servers if one.data in here and log_elsewhere(one) is None])
 
 
-def _any(logs: list[Path]) -> list[Path]:
+def _require_logs(logs: list[Path]) -> list[Path]:
     if not logs:
-        raise Stopped("no log of this cluster is on this machine: run this where a server is", UNREACHABLE)
+        raise Stopped("no log of this cluster is on this machine: run this command on a server", UNREACHABLE)
     return logs
 
 
 def place_of(data_dirs: Sequence[Path]) -> Path:
-    """The path to name if one of these logs kills its reader: that of the only log, or the directory of the cluster."""
+    """Return the path to report if reading these logs crashes: the only log's directory, or the cluster's."""
     return data_dirs[0] if len(data_dirs) == 1 else data_dirs[0].parent
 
 
 def furthest(data_dirs: Sequence[Path]) -> Path:
-    """The log with the highest commit point. Raises LogError, PermissionError."""
+    """Return the directory of the log with the highest commit point. Raise LogError or PermissionError."""
     return max(data_dirs, key=_commit_seq)
 
 
@@ -184,8 +187,11 @@ def _commit_seq(data_dir: Path) -> int:
 
 
 def held_by_all(data_dirs: Sequence[Path]) -> int:
-    """The last event up to which these logs are equal, 0 if there is none. If these are the logs of all servers, these
-    events are committed, whichever server leads next (R1, R5), even if the servers were killed before they noted it."""
+    """Return the last event that all these logs have in common, or 0.
+
+    If the logs of all servers are given, events up to it are committed whichever server becomes primary next (R1, R5),
+    even if the servers were killed before recording the commit point.
+    """
     with ExitStack() as stack:
         logs = [stack.enter_context(opened(path)) for path in data_dirs]
         held = min(log.commit_seq() for log in logs)

@@ -1,7 +1,7 @@
-"""Checks whether a log is whole, and whether it is the one that was signed.
+"""Verify that a log is intact and matches its signed checkpoints.
 
-The chain of hashes shows damage. Signed checkpoints that are kept elsewhere also show that the log was altered and
-hashed anew, that its end was cut off, or that an older copy took its place.
+The hash chain detects corruption. Signed checkpoints stored elsewhere also detect a log that was edited and rehashed,
+truncated, or replaced with an older copy.
 """
 
 from __future__ import annotations
@@ -25,26 +25,26 @@ from ops.log.reader import opened, server_of
 from ops.terminal.output import count
 
 _ONLY_CHAINED = (
-    "no signed checkpoint speaks of this log: only its chain of hashes was checked, which anybody can compute"
+    "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
 )
 Held = Mapping[SignedCheckpoint, Sequence[str]]
 
 
 @dataclass(slots=True, frozen=True)
 class Verification:
-    """The result of a check. The texts are sentences.
+    """The result of verifying a log. The tuples from `findings` to `unproven` hold messages.
 
-    report       of the chain of hashes, which is whole
-    findings     contradictions between the log and what was signed
-    snapshots    snapshots of the server with another state than the log gives
-    damaged      files of checkpoints with other content. A power cut can cause that, so it is no proof of tampering
-    notes        what could not be checked
-    forged       saved checkpoints that the key that they name did not sign
-    unproven     saved files, or a configuration, that prove nothing; or that no signature covers the log
-    altered      two events between which the log was altered, if signatures show that
-    signed_seq   the newest event that a signature covers, 0 if there is none
-    held         the number of checkpoints that counted
-    by, places   who signed them, and where they were found
+    report       the result of the hash chain check, which passed
+    findings     contradictions between the log and signed checkpoints
+    snapshots    snapshots whose state differs from a replay of the log
+    damaged      corrupt checkpoint files; a power failure can cause these, so they do not prove tampering
+    notes        checks that could not be made
+    forged       saved checkpoints whose signature does not match their own key
+    unproven     saved files or a configuration that prove nothing about this log, or a lack of signatures
+    altered      the range of events in which the log was altered, if signatures show one
+    signed_seq   the newest event covered by a signature, or 0
+    held         the number of checkpoints with a valid signature
+    by, places   the servers that signed them, and where they were found
     """
 
     report: Report
@@ -62,9 +62,10 @@ class Verification:
 
 
 def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verification:
-    """Compare the log in `data` with the checkpoints that were found (ops.log.checkpoint_evidence).
+    """Verify the log in `data` against the checkpoints in `found` (see `ops.log.checkpoint_evidence`).
 
-    Raises LogDamaged if the chain of hashes is broken. Its sentence says up to where the log is sound."""
+    Raise LogDamaged if the hash chain is broken; the message says how far the log is intact.
+    """
     report = verify_in_child(data)
     genuine = found.genuine()
     with opened(data) as log:
@@ -78,7 +79,7 @@ def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verif
         altered = _altered(log, genuine, agreed)
         wrong_snapshots = () if own is None or config is None else tuple(_wrong_snapshots(log, data, config))
         forged = tuple(_forged(found))
-        unproven = [*_elsewhere(log.identity, config), *_unproven(log, found, genuine)]
+        unproven = [*_foreign_config(log.identity, config), *_unproven(log, found, genuine)]
         if not findings and (report.events or found.held):
             unproven += _not_covered(found, genuine, agreed, config)
     return Verification(
@@ -98,63 +99,67 @@ def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verif
 
 
 def _wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterator[str]:
-    """A sentence about each snapshot that the server would use and that the log contradicts."""
+    """Yield a message for each snapshot that the server would load but that differs from a replay of the log."""
     files = SnapshotFiles(data, ())
     for projection in projections_of(config):
         with suppress(SnapshotUnusable):
             snapshot = files.read(projection)
             if snapshot.is_of(log) and not is_replayed(snapshot, projection, log):
                 path = files.path(projection)
-                yield f"{path} is not what the log gives up to seq {snapshot.seq}: delete it, and restart the server"
+                yield f"{path} does not match the log at seq {snapshot.seq}: delete it, and restart the server"
 
 
-def _elsewhere(identity: Identity, config: ClusterConfig | None) -> Iterator[str]:
-    """A configuration of another cluster proves nothing about the log: configurations are not signed."""
+def _foreign_config(identity: Identity, config: ClusterConfig | None) -> Iterator[str]:
+    """Yield a message if the configuration belongs to another cluster. It is unsigned, so this proves no tampering."""
     if config is not None and identity.cluster_id != config.cluster_id:
         yield (
-            f"the configuration beside it proves nothing about the log: it is of cluster {config.cluster_id!r}, and "
-            f"the log of {identity.cluster_id!r}"
+            f"the configuration beside it proves nothing about the log: it is for cluster {config.cluster_id!r}, but "
+            f"the log is from {identity.cluster_id!r}"
         )
 
 
 def _forged(found: Evidence) -> Iterator[str]:
-    """A sentence about each forged checkpoint."""
+    """Yield a message for each forged checkpoint."""
     for path, saved in found.against.items():
-        for one in filter(is_forged, saved):
+        for item in filter(is_forged, saved):
             yield (
-                f"the checkpoint at seq {one.signed.checkpoint.seq} in {path} is forged: the key that it names has "
-                "not signed it"
+                f"the checkpoint at seq {item.signed.checkpoint.seq} in {path} is forged: its signature does not "
+                "match its key"
             )
 
 
 def _unproven(log: EventLog, found: Evidence, genuine: Held) -> Iterator[str]:
-    """A sentence about each saved file that proves nothing about this log. The reason is that of its newest checkpoint
-    that is not forged."""
+    """Yield a message for each saved file that proves nothing about this log.
+
+    The reason given is that of the file's newest checkpoint that is not forged.
+    """
     own, head_seq = log.identity, log.head().seq
     for path, all_saved in found.against.items():
-        saved = [one for one in all_saved if not is_forged(one)]
+        saved = [item for item in all_saved if not is_forged(item)]
         if not saved:
             continue
-        newest = max((one.signed for one in saved), key=lambda one: (one in genuine, one.checkpoint.seq))
+        newest = max((item.signed for item in saved), key=lambda item: (item in genuine, item.checkpoint.seq))
         checkpoint = newest.checkpoint
         if newest not in genuine and checkpoint.cluster_id != own.cluster_id:
-            why = f"it is of cluster {checkpoint.cluster_id!r}, and the log of {own.cluster_id!r}"
+            why = f"it is for cluster {checkpoint.cluster_id!r}, but the log is from {own.cluster_id!r}"
         elif newest not in genuine:
             why = (
-                f"it is signed with no known key of server {checkpoint.node}; if that was rotated, name the one of "
-                "then with --key"
+                f"it is not signed with a known key of server {checkpoint.node}; if the key was rotated, pass the "
+                "old one with --key"
             )
-        elif all(one.signed.checkpoint.seq > head_seq for one in saved if one.signed in genuine):
-            why = f"it speaks of seq {checkpoint.seq}, and the log ends at seq {head_seq}"
+        elif all(item.signed.checkpoint.seq > head_seq for item in saved if item.signed in genuine):
+            why = f"it is for seq {checkpoint.seq}, but the log ends at seq {head_seq}"
         else:
             continue
         yield f"{path} proves nothing about the log: {why}"
 
 
 def _history(log: EventLog, found: Evidence, genuine: Held) -> tuple[list[str], list[str]]:
-    """Sentences about the server's own file of checkpoints, if it lacks what the server signed about this directory and
-    others still keep. A missing file is a finding: it is created once and never removed. An empty one is damage: a
-    power cut can lose what was not flushed."""
+    """Return (findings, damage) if the server's checkpoint file lacks checkpoints that other nodes still store.
+
+    A missing file is a finding, because the file is created once and never removed. An empty file is only damage,
+    because a power failure can lose unflushed data.
+    """
     own = (log.identity.node, log.identity.incarnation)
     kept = [one for one in genuine if (one.checkpoint.node, one.checkpoint.incarnation) == own]
     if not kept or not found.is_history_read or (found.history is not None and found.history.signed):
@@ -162,40 +167,41 @@ def _history(log: EventLog, found: Evidence, genuine: Held) -> tuple[list[str], 
     signed = f"though it had signed up to seq {kept[-1].checkpoint.seq} ({_places(genuine, kept[-1])})"
     if found.history is None:
         return [f"the server's own checkpoints are missing, {signed}"], []
-    return [], [f"the server's own file of checkpoints holds none, {signed}"]
+    return [], [f"the server's own checkpoint file is empty, {signed}"]
 
 
 def _contradictions(log: EventLog, genuine: Held, agreed: Sequence[int]) -> Iterator[str]:
-    """Sentences about the first checkpoint that the log contradicts, and the one that reaches farthest beyond its end.
-    `agreed` has the sequence numbers of the checkpoints that agree with the log."""
+    """Yield messages for the first checkpoint that the log contradicts and for the one furthest beyond its end.
+
+    `agreed` holds the sequence numbers of the checkpoints that match the log.
+    """
     own, head_seq = log.identity, log.head().seq
     differs, beyond = "", ""
-    for one in genuine:
-        what = _missing(log, one.checkpoint) or contradiction(log, one.checkpoint)
+    for signed in genuine:
+        what = _missing(log, signed.checkpoint) or contradiction(log, signed.checkpoint)
         if what is None:
             continue
-        told = f"{what} ({_places(genuine, one)})"
-        if one.checkpoint.seq > head_seq:
-            beyond = told
-        elif one.checkpoint.cluster_id != own.cluster_id:
-            differs = differs or told
+        message = f"{what} ({_places(genuine, signed)})"
+        if signed.checkpoint.seq > head_seq:
+            beyond = message
+        elif signed.checkpoint.cluster_id != own.cluster_id:
+            differs = differs or message
         else:
-            differs = differs or f"{told}; {_since_when(agreed, one.checkpoint.seq)}"
+            differs = differs or f"{message}; {_describe_divergence(agreed, signed.checkpoint.seq)}"
     yield from filter(None, (differs, beyond))
 
 
 def _altered(log: EventLog, genuine: Held, agreed: Sequence[int]) -> tuple[int, int] | None:
-    """The events between which the log begins to differ from what was signed; None if it does not."""
+    """Return the range of events in which the log first differs from its checkpoints, or None."""
     sound_seq, head_seq = max(agreed, default=0), log.head().seq
-    for one in genuine:
-        if sound_seq < one.checkpoint.seq <= head_seq and contradiction(log, one.checkpoint) is not None:
-            return sound_seq + 1, one.checkpoint.seq
+    for signed in genuine:
+        if sound_seq < signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is not None:
+            return sound_seq + 1, signed.checkpoint.seq
     return None
 
 
-def _since_when(agreed: Sequence[int], seq: int) -> str:
-    """Where the log begins to differ from the checkpoint at `seq`. A checkpoint that agrees holds for all events before
-    it."""
+def _describe_divergence(agreed: Sequence[int], seq: int) -> str:
+    """Describe where the log diverges from the checkpoint at `seq`. A matching checkpoint covers all earlier events."""
     agreed_seq = max(agreed, default=0)
     if agreed_seq >= seq:
         return (
@@ -208,7 +214,7 @@ def _since_when(agreed: Sequence[int], seq: int) -> str:
 
 
 def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
-    """A sentence if the log ends before an event that the server had signed in an earlier data directory."""
+    """Return a message if the log ends before an event that the server signed in an earlier data directory."""
     own, head_seq = log.identity, log.head().seq
     if (checkpoint.cluster_id, checkpoint.node) != (own.cluster_id, own.node) or checkpoint.seq <= head_seq:
         return None
@@ -216,21 +222,23 @@ def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
         return None
     return (
         f"the log ends at seq {head_seq}, but server {own.node} had signed seq {checkpoint.seq} in another data "
-        "directory: this one was made anew and has not caught up, or its tail is cut"
+        "directory: this one was recreated and has not caught up, or was truncated"
     )
 
 
 def _agreeing(log: EventLog, genuine: Held) -> Iterator[int]:
     head_seq = log.head().seq
-    for one in genuine:
-        if one.checkpoint.seq <= head_seq and contradiction(log, one.checkpoint) is None:
-            yield one.checkpoint.seq
+    for signed in genuine:
+        if signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is None:
+            yield signed.checkpoint.seq
 
 
 def _not_covered(found: Evidence, genuine: Held, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
-    """A sentence if signatures do not cover the log: there are none, or later checkpoints are signed with an unknown
-    key. The second case counts because an attacker who alters the log can also remove a public key. Saved files that
-    prove nothing are left to `_unproven`."""
+    """Yield a message if the log has no signatures, or if its newest checkpoints are signed with an unknown key.
+
+    The second case matters because an attacker who alters the log can also remove a public key. Saved files that prove
+    nothing are reported by `_unproven`.
+    """
     useless = {str(path) for path, saved in found.against.items() if all(one.signed not in genuine for one in saved)}
     later = {
         one: where
@@ -241,20 +249,20 @@ def _not_covered(found: Evidence, genuine: Held, agreed: Sequence[int], config: 
         newest = max(later, key=lambda one: one.checkpoint.seq)
         yield (
             f"{_with_unknown_key(len(later), 'checkpoint')}, the newest at seq {newest.checkpoint.seq} "
-            f"({', '.join(later[newest])}): what it speaks of is not shown until its server's public file is in the "
-            "allow-list, or named with --key, or (after a rotation) the server has signed anew"
+            f"({', '.join(later[newest])}): to verify the events it covers, add its server's public key file to the "
+            "allow-list, pass the file with --key, or (after a key rotation) wait for the server's next checkpoint"
         )
     elif not agreed and not _signs_nothing(found, config):
         yield _ONLY_CHAINED
 
 
 def _signs_nothing(found: Evidence, config: ClusterConfig | None) -> bool:
-    """Whether the cluster has no keys, and so signs nothing."""
+    """Return whether the cluster runs without keys and therefore signs no checkpoints."""
     return config is not None and config.security != CURVE and not found.keys
 
 
 def _with_unknown_key(number: int, noun: str) -> str:
-    return f"{count(number, noun)} {'is' if number == 1 else 'are'} signed with no key that is known"
+    return f"{count(number, noun)} {'is' if number == 1 else 'are'} signed with an unknown key"
 
 
 def _notes(found: Evidence, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
@@ -265,5 +273,5 @@ def _notes(found: Evidence, agreed: Sequence[int], config: ClusterConfig | None)
         yield _ONLY_CHAINED
 
 
-def _places(held: Held, one: SignedCheckpoint) -> str:
-    return f"a checkpoint {', '.join(held[one])}"
+def _places(held: Held, signed: SignedCheckpoint) -> str:
+    return f"a checkpoint {', '.join(held[signed])}"

@@ -1,4 +1,4 @@
-"""`aulario log verify` and `aulario log checkpoint`: check a log, and print a checkpoint to keep for later checks."""
+"""`aulario log verify` and `aulario log checkpoint`: verify a log, and print a checkpoint for later verification."""
 
 from __future__ import annotations
 
@@ -25,20 +25,21 @@ from ops.terminal.streams import telling
 @click.command()
 @click.argument("data_dir", type=LOG_DIRECTORY)
 @click.option("--against", type=FILE_THERE, multiple=True, help="A checkpoint saved with aulario log checkpoint.")
-@click.option("--key", "keys", type=PUBLIC_KEY_FILE, multiple=True, help="A public key file, besides the allow-list.")
+@click.option("--key", "keys", type=PUBLIC_KEY_FILE, multiple=True, help="An additional public key file to trust.")
 @output_option(TABLE, JSON)
 def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ...], output: str) -> None:
-    """Check the whole log: pages, hash chain, encoding, order; and hold it against signed checkpoints.
+    """Verify a whole log (storage pages, hash chain, encoding and order) and compare it with signed checkpoints.
 
-    Checkpoints lie beside the log, and with the other servers and the witness where their directories are on this
-    host. One that was saved elsewhere (--against) convicts even whoever controls all of them. What was altered after
-    the last checkpoint cannot be shown: its number is told.
+    Checkpoints are read from the log's directory and, if they are on this host, from the directories of the other
+    servers and the witness. A checkpoint saved elsewhere (--against) detects tampering even by an attacker who controls
+    all of these. Changes after the last checkpoint cannot be detected; the output says how many events that leaves.
 
-    Exit code 4 if the log is damaged, gone or not what was signed, or a saved checkpoint is forged; 1 if that it is
-    what was signed is not shown: no signature of a known key speaks of it (but for a cluster without keys), or one of
-    an unknown key of what comes after; a saved checkpoint proves nothing about it (of another cluster, signed with a
-    key that is not known, or beyond the log's end); the configuration beside it is of another cluster; a file of
-    checkpoints is damaged, as by a power cut or by who wants nothing to speak of the log.
+    Exit status 4 if the log is damaged, missing or different from what was signed, or a saved checkpoint is forged.
+
+    Exit status 1 if the result is inconclusive: no known key has signed the log (unless the cluster runs without keys);
+    later events are signed only with an unknown key; a saved checkpoint is for another cluster, has an unknown key or
+    is beyond the end of the log; the configuration next to the log is for another cluster; or a checkpoint file is
+    damaged, whether by a power failure or by tampering.
 
     \b
     Examples:
@@ -51,7 +52,7 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
     outcome, exit_code = _outcome(data_dir, verification)
     with telling(outcome, exit_code):
         if output == JSON:
-            print_json(_facts(verification))
+            print_json(_json_fields(verification))
         else:
             _print_verification(verification)
     if exit_code != OK:
@@ -62,7 +63,7 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
 @click.argument("data_dir", type=LOG_DIRECTORY)
 @output_option(JSON, TABLE)
 def checkpoint(data_dir: Path, output: str) -> None:
-    """Print the newest signed checkpoint of a server: keep it where whoever could alter the logs cannot reach it.
+    """Print a server's newest signed checkpoint. Store it out of reach of anyone who could alter the logs.
 
     \b
     Example:
@@ -86,7 +87,7 @@ def _node_of(data_dir: Path) -> str:
 
 
 def _outcome(data_dir: Path, verification: Verification) -> tuple[str, int]:
-    """The result in one sentence, and the exit status."""
+    """Return a one-line summary of the verification and the exit status."""
     if verification.findings:
         return f"the log in {data_dir} is not what was signed", INTEGRITY
     if verification.snapshots:
@@ -96,11 +97,11 @@ def _outcome(data_dir: Path, verification: Verification) -> tuple[str, int]:
     if verification.unproven:
         return verification.unproven[0], REFUSED
     if verification.damaged:
-        return f"evidence of the log in {data_dir} is damaged: {verification.damaged[0]}", REFUSED
-    return f"the log in {data_dir} is whole", OK
+        return f"a checkpoint file for the log in {data_dir} is damaged: {verification.damaged[0]}", REFUSED
+    return f"the log in {data_dir} is intact", OK
 
 
-def _facts(verification: Verification) -> dict[str, Any]:
+def _json_fields(verification: Verification) -> dict[str, Any]:
     report = verification.report
     return {
         "batches": report.batches,

@@ -1,1 +1,1 @@
-"""Commands about rooms: ask for them, give them back, list them, close terms."""
+"""Commands to request, release, list and correct rooms, and to manage terms."""

@@ -1,4 +1,4 @@
-"""Meetings of a term as an iCalendar file (RFC 5545), for people's own calendars."""
+"""Export a term's meetings as an iCalendar file (RFC 5545)."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ _SPECIAL: Final = re.compile(r"[\\;,]")
 
 
 def calendar_file(past: Chronicle, meetings: Iterable[Meeting], first: date, last: date) -> str:
-    """The meetings as calendar events, from the `first` day of the term to the `last`.
+    """Return the meetings as an iCalendar file, for a term that runs from `first` to `last`.
 
-    - The meetings of one request at the same time of day are one weekly event.
-    - Times are local and have no time zone, so that they stay the same when clocks change.
-    - An event has the same id in every file, so that a newer file replaces it and does not double it.
-    - Rooms of proposals without an answer are left out.
+    - Meetings of one request at the same time of day form one weekly event.
+    - Times are floating (they have no time zone), so daylight saving changes do not shift them.
+    - Event ids are stable, so importing a newer file updates events instead of duplicating them.
+    - Pending proposals are omitted.
     """
     events: defaultdict[tuple[int, int, int], list[Meeting]] = defaultdict(list)
-    for one in meetings:
-        if not one.waits:
-            events[one.request, one.start, one.end].append(one)
+    for meeting in meetings:
+        if not meeting.waits:
+            events[meeting.request, meeting.start, meeting.end].append(meeting)
     changed = f"DTSTAMP:{datetime.fromtimestamp(past.ts_us(past.seq) // 1_000_000, UTC):{_TIME}}Z"
     lines = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Aulario//Aulario//EN"]
     for together in events.values():
@@ -41,15 +41,15 @@ def calendar_file(past: Chronicle, meetings: Iterable[Meeting], first: date, las
     return "".join(f"{_folded(line)}\r\n" for line in (*lines, "END:VCALENDAR"))
 
 
-def _id(past: Chronicle, meeting: Meeting) -> str:
-    """An id for good: a transaction id may be used again in a later term, but not the number of the request."""
-    row = past.row_of(meeting.request)
-    assert row is not None, "who has a room has asked for it"
-    return f"{past.transaction_id(row)}-{meeting.request}-{meeting.start}-{meeting.end}"
+def _id(history: Chronicle, meeting: Meeting) -> str:
+    """Return a permanent event id. It includes the request number, since a later term may reuse a transaction id."""
+    row = history.row_of(meeting.request)
+    assert row is not None, "every meeting belongs to a request"
+    return f"{history.transaction_id(row)}-{meeting.request}-{meeting.start}-{meeting.end}"
 
 
 def _times(together: Sequence[Meeting], first: date, last: date) -> Iterator[str]:
-    """The lines with the times of an event; none if it has no day between `first` and `last`."""
+    """Yield an event's date and recurrence lines, or nothing if it never occurs between `first` and `last`."""
     days = sorted({one.day for one in together if one.day is not None})
     if not days:
         yield f"DTSTART;VALUE=DATE:{first:%Y%m%d}"
@@ -76,7 +76,7 @@ def _times(together: Sequence[Meeting], first: date, last: date) -> Iterator[str
 
 
 def _about(together: Sequence[Meeting]) -> Iterator[str]:
-    rooms = sorted({one.room.id for one in together}, key=in_order)
+    rooms = sorted({meeting.room.id for meeting in together}, key=in_order)
     yield f"SUMMARY:{_text(f'{together[0].program} {together[0].group}'.strip())}"
     yield f"LOCATION:{_text(', '.join(rooms))}"
 
@@ -86,7 +86,7 @@ def _text(value: str) -> str:
 
 
 def _folded(line: str) -> str:
-    """Fold a long line: it goes on after a line break and a blank. No character is split."""
+    """Fold a long line as RFC 5545 requires, with a line break and a space, without splitting a character."""
     if len(line.encode()) <= LINE_BYTES_MAX:
         return line
     folded, size = "", 0

@@ -1,4 +1,4 @@
-"""Rows of a list that were changed after it was sent. Their groups have rooms, which are replaced or kept."""
+"""Replace or keep the allocations of import rows that were edited after an earlier import."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from projections.rooms.hours import hours_in_short
 
 
 def former_of(trials: Sequence[Trial]) -> list[Former]:
-    """All earlier requests that would be replaced."""
+    """Return all earlier allocations that the import would supersede."""
     return list(chain.from_iterable(trial.former for trial in trials))
 
 
 def asks_to_replace(trials: Sequence[Trial], *, yes: bool) -> bool:
-    """Ask whether changed rows replace the rooms of their groups. Raises Stopped if there is no terminal to ask at."""
+    """Ask whether changed rows replace their sections' rooms. Raise Stopped with `yes` or without a terminal."""
     changed = [trial for trial in trials if trial.former]
     for trial in changed:
         had = "; ".join(f"{in_a_row(one.rooms)} at {hours_in_short(one.hours)}" for one in trial.former)
@@ -37,7 +37,7 @@ def asks_to_replace(trials: Sequence[Trial], *, yes: bool) -> bool:
         click.echo(f"line {trial.wish.line}: {printable(trial.wish.program + group)} has {printable(had)}", err=True)
     groups = f"{count(len(changed), 'group')} of changed rows"
     if yes or not sys.stdin.isatty():
-        raise Stopped(f"{groups} have rooms: add --replace to give them back, or --add to keep them, too", REFUSED)
+        raise Stopped(f"{groups} have rooms: pass --replace to release them, or --add to keep them too", REFUSED)
     asked = f"{groups} have rooms: replace them, or add the new ones?"
     chosen: str = click.prompt(asked, type=click.Choice(["replace", "add"]), err=True)
     return chosen == "replace"
@@ -46,16 +46,18 @@ def asks_to_replace(trials: Sequence[Trial], *, yes: bool) -> bool:
 def give_back(
     former: Sequence[Former], config: ClusterConfig, speaker_of: Callable[[int], Principal], reason: str = ROW_CHANGED
 ) -> None:
-    """Release the rooms of replaced requests. `speaker_of` gives the principal whose keys are used for a faculty.
-    Raises Stopped if that fails, KeysError."""
+    """Release superseded allocations. `speaker_of` maps a faculty id to the principal to authenticate as.
+
+    Raise Stopped if a release fails, or KeysError.
+    """
     servers = {server.name: server.requests for server in config.servers}
     with context() as sockets:
-        for one in former:
-            speaker = speaker_of(one.faculty_id)
+        for earlier in former:
+            speaker = speaker_of(earlier.faculty_id)
             security = security_of(config, speaker)
-            asked = ReleaseRequest(one.transaction_id, one.faculty_id, reason)
+            asked = ReleaseRequest(earlier.transaction_id, earlier.faculty_id, reason)
             reply = ask_servers(servers, asked, config.timing.answer_ms * 1_000, context=sockets, security=security)
             if isinstance(reply, NoReply):
-                raise Stopped(f"no server that leads answered {speaker}: run the same command again", UNREACHABLE)
+                raise Stopped(f"no primary answered {speaker}: run the same command again", UNREACHABLE)
             if not isinstance(reply.answer, Res) or reply.answer.code != RELEASED:
-                raise Stopped(f"{one.transaction_id} was not given back: {reply.answer}", REFUSED)
+                raise Stopped(f"could not release {earlier.transaction_id}: {reply.answer}", REFUSED)

@@ -1,4 +1,4 @@
-"""`aulario explain`: what became of a request, and why."""
+"""`aulario explain`: show the result of a request and the reason for it."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ LANGUAGE = "en"
 
 
 class Explained(NamedTuple):
-    """A request, the reason for its result, and other requests at that time."""
+    """A request, the reason for its result, and the competing requests."""
 
     story: Story
     reason: Reason
@@ -39,8 +39,7 @@ class Explained(NamedTuple):
 
 
 class Explanations(NamedTuple):
-    """The newest requests that match, and the number of older ones. `about` is a sentence about the room, if a room was
-    named."""
+    """The newest matching requests, the number of older ones omitted, and the room's status if a room was named."""
 
     explained: Sequence[Explained]
     more: int
@@ -52,11 +51,12 @@ class Explanations(NamedTuple):
 @log_options
 @output_option(TABLE, JSON)
 def explain(what: str, cluster: ClusterOptions, output: str) -> None:
-    """Tell what became of a request and why: what was asked, what was free then, and who else had asked.
+    """Explain the result of a request: what was requested, which rooms were free, and which requests competed for them.
 
-    It may be named by its transaction id, by a room that it has or had, or by its program. The newest come first.
+    Identify the request by its transaction id, by a room that it has or had, or by its program. The newest requests
+    come first.
 
-    It is read from a log, as `aulario allocations` does.
+    Like `aulario allocations`, this command reads a log.
 
     \b
     Examples:
@@ -65,8 +65,8 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
 
-    def read(past: Chronicle) -> Explanations:
-        return _find(past, what)
+    def read(history: Chronicle) -> Explanations:
+        return _find(history, what)
 
     found = from_longest_log(cluster, Chronicle(), read)
     if output == JSON:
@@ -82,75 +82,75 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     click.echo("\n\n".join(parts))
 
 
-def _find(past: Chronicle, what: str) -> Explanations:
-    """Find the transaction, room or program `what`. Raises Stopped if there is none."""
-    requests = Requests(past)
+def _find(history: Chronicle, what: str) -> Explanations:
+    """Find the transaction, room or program `what`. Raise Stopped if there is none."""
+    requests = Requests(history)
     stories = sorted(requests.with_id(what), reverse=True)
     about = None
-    if not stories and (room := _room(past, what)) is not None:
-        tenures = Campus(past).history(room)
+    if not stories and (room := _room(history, what)) is not None:
+        tenures = Campus(history).history(room)
         stories = [story for one in reversed(tenures) if (story := requests.story(one.request)) is not None]
-        about = f"{printable(room)} {_state(past, room, stories)}.{_kept(past, room)}"
+        about = f"{printable(room)} {_state(history, room, stories)}.{_describe_reservation(history, room)}"
     elif not stories:
         stories = [
-            one for one in requests.search(program=what, limit=past.seq)
+            one for one in requests.search(program=what, limit=history.seq)
             if plain(what) in (plain(one.program), plain(one.asked_as or ""))
         ]  # fmt: skip
         if not stories:
             raise Stopped(f"no transaction, room or program is called {what!r}", USAGE)
-    explained = [_explained(past, requests, one) for one in stories[:SHOWN_MAX]]
+    explained = [_explained(history, requests, one) for one in stories[:SHOWN_MAX]]
     return Explanations(explained, len(stories[SHOWN_MAX:]), about)
 
 
-def _state(past: Chronicle, room: str, stories: Sequence[Story]) -> str:
-    """The state of a room, as the end of a sentence. `stories` are the requests that were given it, newest first."""
-    open_terms = [term.name for term in past.terms.values() if term.closed_seq is None]
-    states = {one.state for term in open_terms for one in Campus(past).rooms(term) if one.room.id == room}
+def _state(history: Chronicle, room: str, stories: Sequence[Story]) -> str:
+    """Return a room's state as a predicate, such as "is free". `stories` are the room's requests, newest first."""
+    open_terms = [term.name for term in history.terms.values() if term.closed_seq is None]
+    states = {one.state for term in open_terms for one in Campus(history).rooms(term) if one.room.id == room}
     if states == {CLOSED}:
         return "is closed"
     if not stories:
-        return "is free, and nobody has had it yet"
+        return "is free and has never been allocated"
     if states == {FREE}:
         return "is free"
     if SHARED in states:
-        return f"is used by {_tenants(past, open_terms, room)}"
+        return f"is used by {_describe_occupants(history, open_terms, room)}"
     verbs = {CONFIRMED: "belongs to", HELD: "is held for"}
     verb = verbs.get(stories[0].result)
     return f"{verb} {printable(stories[0].program)}" if verb else "is free"
 
 
-def _kept(past: Chronicle, room: str) -> str:
-    """A sentence about the faculties for which an open term keeps a room; empty if there are none."""
-    catalogs = [term.catalog for term in past.terms.values() if term.closed_seq is None]
+def _describe_reservation(history: Chronicle, room: str) -> str:
+    """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
+    catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
     kept_for = {str(faculty): None for one in catalogs for also in one.offered if also.id == room
                 for faculty in also.kept_for}  # fmt: skip
     return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
 
 
-def _tenants(past: Chronicle, terms: Sequence[str], room: str) -> str:
-    """The programs that have a room by the hour, with their hours."""
-    found = [one for term in terms for one in Campus(past).tenants(term).get(room, ())]
-    stories = [story for one in found[:SHOWN_MAX] if (story := Requests(past).story(one.request)) is not None]
+def _describe_occupants(history: Chronicle, terms: Sequence[str], room: str) -> str:
+    """Describe the programs that share a room, with their meeting times."""
+    found = [tenant for term in terms for tenant in Campus(history).tenants(term).get(room, ())]
+    stories = [story for tenant in found[:SHOWN_MAX] if (story := Requests(history).story(tenant.request)) is not None]
     say = texts_of(LANGUAGE)
-    told = [f"{printable(story.called)} {when_in_words(story.hours, say)}" for story in stories]
-    return "; ".join([*told, *([f"{len(found) - len(told)} more"] if len(found) > len(told) else [])])
+    occupants = [f"{printable(story.called)} {when_in_words(story.hours, say)}" for story in stories]
+    return "; ".join([*occupants, *([f"{len(found) - len(occupants)} more"] if len(found) > len(occupants) else [])])
 
 
-def _room(past: Chronicle, name: str) -> str | None:
-    terms = past.terms.values()
+def _room(history: Chronicle, name: str) -> str | None:
+    terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
     ids += [(former, term.catalog.ids[position]) for term in terms for former, position in term.former.items()]
     return next((room for called, room in ids if plain(called) == plain(name)), None)
 
 
-def _explained(past: Chronicle, requests: Requests, story: Story) -> Explained:
-    reason = reason_of(past, story.number)
+def _explained(history: Chronicle, requests: Requests, story: Story) -> Explained:
+    reason = reason_of(history, story.number)
     others = [other for number in reason.others if (other := requests.story(number)) is not None]
     return Explained(story, reason, others)
 
 
-def _lines(one: Explained) -> Iterator[str]:
-    story, say = one.story, texts_of(LANGUAGE)
+def _lines(explained: Explained) -> Iterator[str]:
+    story, say = explained.story, texts_of(LANGUAGE)
     yield f"{printable(story.called)}, {printable(story.faculty)}, term {printable(story.term)}: {story.result}"
     yield f"transaction  {printable(story.transaction_id)}"
     for title, rooms in (("classrooms", story.classrooms), ("labs", story.labs), ("mobile labs", story.mobile)):
@@ -160,27 +160,27 @@ def _lines(one: Explained) -> Iterator[str]:
         yield f"now          {len(story.now)}: {shortened(story.now)}"
     for seq, ts_us, sentence in steps(story, say):
         yield f"  {time_text(ts_us)}  event {seq}: {printable(sentence)}"
-    yield printable(in_words(one.reason, LANGUAGE))
-    if one.others:
+    yield printable(in_words(explained.reason, LANGUAGE))
+    if explained.others:
         yield "Who else had asked:"
-    for other in one.others:
+    for other in explained.others:
         asked = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
         when = f" {when_in_words(other.hours, say)}" if other.hours else ""
         yield f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {asked}{when}, {other.result}"
 
 
-def _fields(one: Explained) -> dict[str, Any]:
-    reason = {**_plain_fields(one.reason), "in_words": in_words(one.reason, LANGUAGE)}
-    others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in one.others]
-    return {**_plain_fields(one.story), "reason": reason, "others": others}
+def _fields(explained: Explained) -> dict[str, Any]:
+    reason = {**_plain_fields(explained.reason), "in_words": in_words(explained.reason, LANGUAGE)}
+    others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explained.others]
+    return {**_plain_fields(explained.story), "reason": reason, "others": others}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")
 
 
-def _plain_fields(told: Any) -> dict[str, Any]:
-    """The fields of a named tuple, ready for JSON."""
-    return {name: _plain(value) for name, value in told._asdict().items()}
+def _plain_fields(record: Any) -> dict[str, Any]:
+    """Convert a named tuple to a JSON-serializable dict."""
+    return {name: _plain(value) for name, value in record._asdict().items()}
 
 
 def _plain(value: Any) -> Any:

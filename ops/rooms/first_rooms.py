@@ -1,4 +1,4 @@
-"""`aulario up --rooms`: a new cluster begins with the rooms of a list."""
+"""`aulario up --rooms`: import the initial rooms of a new cluster."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ from projections.rooms.catalog import LAB
 
 
 def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomList:
-    """Read a list of rooms, and print a summary unless `quiet`. `reading` has the values of `room_list_options`. Raises
-    Stopped if the list has a problem."""
+    """Read a room file and print a summary unless `quiet`. Raise Stopped if the file has errors.
+
+    `reading` holds the values of `room_list_options`.
+    """
     found = rooms_in(file, faculties=faculties, **reading)
     if not quiet:
         single = [room for room in found.rooms if not room.parts]
@@ -31,21 +33,21 @@ def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str
         if found.catalog is None:
             print_remarks((), found.problems)
         elif found.notes:
-            click.echo(f"`aulario room check` shows {count(len(found.notes), 'note')} on how they were understood")
+            click.echo(f"`aulario room check` shows {count(len(found.notes), 'note')} on how the file was read")
     if found.catalog is None:
         raise Stopped(f"{file}: {count(len(found.problems), 'problem')}, and nothing was started", REFUSED)
     return found
 
 
 def refuse_others(config: ClusterConfig, found: RoomList, file: Path, directory: Path) -> None:
-    """Raise Stopped if the cluster exists already and began with other rooms: only its operator can replace them."""
+    """Raise Stopped if the cluster was created with different rooms, which only `aulario term open` can replace."""
     began = configured_catalog(config)
     if found.catalog is not None and found.catalog.catalog_id != began.catalog_id:
         where = pasteable_option("--dir", directory)
         start = pasteable_command("up", (), where)
         give = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), where)
         raise Stopped(
-            f"the cluster in {directory} began with other rooms: start it with `{start}`, then give it these with "
+            f"the cluster in {directory} was created with other rooms: start it with `{start}`, then load these with "
             f"`{give}`",
             REFUSED,
         )

@@ -1,4 +1,4 @@
-"""Hours in words, in the reader's language, for pages and terminals."""
+"""Format meeting times in the user's language, for web pages and the terminal."""
 
 from __future__ import annotations
 
@@ -14,55 +14,57 @@ _JOINED: Final = f"\N{WORD JOINER}{_TO}\N{WORD JOINER}"
 
 
 def hours_in_words(hours: Hours, say: Texts) -> str:
-    """Hours in a short form, which can also be typed: `Lu Mi 8:00–9:50, Vi 10:00–12:00`. Weeks follow, unless the hours
-    hold in all weeks."""
+    """Format meeting times in the short form that users can also type: `Lu Mi 8:00–9:50, Vi 10:00–12:00`.
+
+    The weeks are appended unless the meetings take place in every week.
+    """
     names = say.table("short_days")
     return _in_words(hours, say, lambda days: " ".join(names[DAYS[day]] for day in days))
 
 
 def days_in_words(hours: Hours, say: Texts) -> str:
-    """Hours for a sentence: `Monday and Wednesday 8:00–9:50, Friday 10:00–12:00`."""
+    """Format meeting times with full day names: `Monday and Wednesday 8:00–9:50, Friday 10:00–12:00`."""
     names = say.table("days")
     return _in_words(hours, say, lambda days: listed([names[DAYS[day]] for day in days], say))
 
 
 def when_in_words(hours: Hours, say: Texts) -> str:
-    """Hours for the end of a sentence: `on Monday 8:00–9:50`, or `all week`."""
+    """Format meeting times as the end of a sentence: `on Monday 8:00–9:50`, or `all week`."""
     return say("reason.at", hours=days_in_words(hours, say)) if hours else say("reason.all_week")
 
 
 def _in_words(hours: Hours, say: Texts, named: Callable[[Sequence[int]], str]) -> str:
-    told = ", ".join(
+    text = ", ".join(
         f"{named(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
         for (start, end), days in by_times(hours).items()
     )
     weeks = weeks_in(hours)
     if not weeks:
-        return told
-    return say("reason.some_weeks", count=weeks.bit_count(), hours=told, weeks=weeks_in_words(weeks))
+        return text
+    return say("reason.some_weeks", count=weeks.bit_count(), hours=text, weeks=weeks_in_words(weeks))
 
 
 def weeks_in_words(weeks: Weeks) -> str:
-    """`1–7, 9`."""
+    """Format term weeks as ranges: `1–7, 9`."""
     return ", ".join(week_texts(weeks)).replace("-", _TO)
 
 
 def listed(names: Sequence[str], say: Texts) -> str:
-    """Names in a sentence, with *and* before the last one."""
+    """Join names with commas, and a translated "and" before the last one."""
     return names[0] if len(names) == 1 else say("reason.both", some=", ".join(names[:-1]), others=names[-1])
 
 
 def unbroken(text: str) -> str:
-    """Hours for a narrow column: no line break is allowed between two times."""
+    """Prevent line breaks within the time ranges in `text`, for narrow columns."""
     return text.replace(_TO, _JOINED)
 
 
 def times_in_words(start: int, end: int) -> str:
-    """Two times in minutes since midnight: `8:00–9:50`."""
+    """Format a range given in minutes since midnight: `8:00–9:50`."""
     return _TO.join(f"{minutes // 60}:{minutes % 60:02d}" for minutes in (start, end))
 
 
 def duration_in_words(minutes: int) -> str:
-    """A duration: `30 h 30`."""
+    """Format a duration in hours and minutes: `30 h 30`."""
     hours, rest = divmod(minutes, 60)
     return f"{hours} h {rest:02d}" if rest else f"{hours} h"

@@ -1,4 +1,4 @@
-"""Lists in files: the options that say how to read them, and the output that shows how they were understood."""
+"""Command-line options for import files, and the output that shows how a file was interpreted."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _Read = TypeVar("_Read")
 
 
 def _kind(value: str) -> tuple[str, str]:
-    """`TYPE=KIND`. Raises click's BadParameter."""
+    """Parse `TYPE=KIND`. Raise click.BadParameter."""
     type_name, _, kind = value.rpartition("=")
     if not type_name.strip() or kind not in (*KINDS, LEFT_OUT):
         raise click.BadParameter(f"{value!r} must be TYPE=KIND, with {', '.join(KINDS)} or {LEFT_OUT} for KIND")
@@ -33,14 +33,14 @@ def _kind(value: str) -> tuple[str, str]:
 
 
 def room_list_options(command: Command) -> Command:
-    """The options of every command that reads a list of rooms."""
+    """Add `--columns`, `--sheet` and `--kind` to a command that reads a room file."""
     kind_option = click.option(
         "--kind",
         "kinds",
         type=_kind,
         multiple=True,
         metavar="TYPE=KIND",
-        help="What rooms of this type are: classroom, lab, or - to leave them out. May be repeated.",
+        help="Treat rooms of this TYPE as classroom or lab, or skip them with -. May be repeated.",
     )
     return columns_option(sheet_option(kind_option(command)))
 
@@ -52,15 +52,16 @@ def rooms_in(
     sheets: Sequence[str] = (),
     faculties: Mapping[int, str] | None = None,
 ) -> RoomList:
-    """The rooms of a file. Rooms may be kept for these `faculties`. Raises Stopped, which names an option that
-    helps."""
+    """Read a room file, in which rooms may be reserved for `faculties`. Raise Stopped if it cannot be parsed."""
     reading: dict[str, Any] = {"columns": columns, "kinds": dict(kinds), "sheets": sheets, "faculties": faculties}
     return read_list(path, lambda data: read_rooms(data, **reading))
 
 
 def faculties_of(directory: Path, config_file: Path | None = None, number: int | None = None) -> Mapping[int, str]:
-    """The names of a cluster's faculties by their numbers. Without a cluster, these are the names that a new one with
-    `number` faculties has. Raises ConfigError."""
+    """Return a cluster's faculty names by id. Raise ConfigError.
+
+    If there is no cluster, return the names that a new one with `number` faculties would have.
+    """
     if config_file is not None or is_cluster(directory.absolute()):
         config = configuration(directory, config_file)
     else:
@@ -71,7 +72,7 @@ def faculties_of(directory: Path, config_file: Path | None = None, number: int |
 
 
 def read_list(path: Path, read: Callable[[bytes], _Read]) -> _Read:
-    """The result of `read` for the content of a file. Raises Stopped if there is no list in it."""
+    """Parse a file's content with `read`. If no table is recognized, raise Stopped and suggest a helpful option."""
     try:
         return read(path.read_bytes())
     except ListInvalid as invalid:
@@ -85,11 +86,11 @@ def _help(invalid: ListInvalid) -> str:
         return undecoded + sheets
     if invalid.remark.code == "no_column":
         return f"{undecoded}{sheets}; write {invalid.remark.about[0]} in its place in --columns {invalid.columns}"
-    return f"{undecoded}{sheets}; say what each column holds, as in --columns {invalid.columns}"
+    return f"{undecoded}{sheets}; name the columns, as in --columns {invalid.columns}"
 
 
 def print_rooms(path: Path, found: RoomList) -> None:
-    """Print how a list was understood."""
+    """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
     click.echo(f"{path}: {count(len(found.rooms), 'room')}")
     print_columns(found.columns)
     print_table(_buildings(found.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
@@ -97,7 +98,7 @@ def print_rooms(path: Path, found: RoomList) -> None:
 
 
 def print_columns(columns: Sequence[Column]) -> None:
-    """Print what each column holds."""
+    """Print the field that each column was mapped to."""
     rows = [
         {"column": title or str(number), "holds": label or holds.removeprefix(PASSED)}
         for number, (title, holds, label) in enumerate(columns, 1)
@@ -106,19 +107,19 @@ def print_columns(columns: Sequence[Column]) -> None:
 
 
 def print_remarks(notes: Iterable[Remark], problems: Iterable[Remark]) -> None:
-    """Print remarks, each on a line."""
+    """Print import notes and errors, one per line."""
     for title, remarks in (("note", notes), ("PROBLEM", problems)):
         for remark in remarks:
             click.echo(f"{title:<8} {printable(str(remark))}")
 
 
 def remarks_fields(remarks: Iterable[Remark]) -> list[dict[str, Any]]:
-    """Remarks ready for JSON."""
+    """Convert import diagnostics to JSON-serializable dicts."""
     return [{"code": one.code, "about": one.about, "lines": one.lines, "sentence": str(one)} for one in remarks]
 
 
 def _buildings(rooms: Iterable[Room]) -> Iterable[Mapping[str, Any]]:
-    """A row for each building: its numbers of rooms and seats."""
+    """Return one row per building, with its numbers of rooms and seats."""
     counts: dict[str, dict[str, Any]] = {}
     for room in rooms:
         row = counts.setdefault(

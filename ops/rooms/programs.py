@@ -1,4 +1,4 @@
-"""`aulario program list`: what each program asked for in a term, and what it has."""
+"""`aulario program list`: summarize each program's requests and rooms in a term."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from projections.rooms.chronicle import DENIED, RESULTS, Chronicle
 from projections.rooms.names import KnownNames
 
 _Program = tuple[int, int]
-"""The numbers of a faculty and of its program."""
+"""A faculty id and a program id."""
 
 COLUMNS: Final = (
     "faculty", "program", "requests", "denied", "asked_classrooms", "asked_labs", "classrooms", "labs", "alike"
@@ -27,7 +27,7 @@ COLUMNS: Final = (
 
 @click.group()
 def program() -> None:
-    """Show what programs asked for.
+    """Show the requests and rooms of academic programs.
 
     \b
     Examples:
@@ -42,11 +42,12 @@ def program() -> None:
 def list_programs(
     cluster: ClusterOptions, term: str | None, output: str
 ) -> None:
-    """Show every program: how often it asked in a term, how often it was denied, how many rooms it asked for in all
-    requests together, and how many it has. "alike" names programs of the same faculty that may be the same one, spelled
-    differently.
+    """List every program with its number of requests and denials in a term, the total rooms it requested, and the rooms
+    it has now.
 
-    It is read from a log, as `aulario allocations` does.
+    The column "alike" lists programs of the same faculty whose names may be other spellings of this one.
+
+    Like `aulario allocations`, this command reads a log.
 
     \b
     Examples:
@@ -54,10 +55,10 @@ def list_programs(
       aulario program list --term 2026-1 -o xlsx > programs.xlsx
     """
 
-    def programs(past: Chronicle) -> Sequence[Mapping[str, Any]]:
+    def programs(history: Chronicle) -> Sequence[Mapping[str, Any]]:
         if term is not None:
-            require_term(term, past.terms)
-        return _rows(past, default_term(cluster, past.terms) if term is None else term)
+            require_term(term, history.terms)
+        return _rows(history, default_term(cluster, history.terms) if term is None else term)
 
     rows = from_longest_log(cluster, Chronicle(), programs)
     if output != JSON:
@@ -65,32 +66,32 @@ def list_programs(
     print_rows(rows, COLUMNS, output)
 
 
-def _rows(past: Chronicle, term: str) -> Sequence[Mapping[str, Any]]:
+def _rows(history: Chronicle, term: str) -> Sequence[Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
-    wishes = {number: wish for number, wish in enumerate(past.wishes.values) if wish.term == term}
+    wishes = {number: wish for number, wish in enumerate(history.wishes.values) if wish.term == term}
     denied = RESULTS.index(DENIED)
-    for row, number in enumerate(past.wish):
+    for row, number in enumerate(history.wish):
         if (wish := wishes.get(number)) is not None:
-            asked = Counter(requests=1, denied=int(past.result[row] == denied),
+            asked = Counter(requests=1, denied=int(history.result[row] == denied),
                             asked_classrooms=wish.classrooms, asked_labs=wish.labs)  # fmt: skip
-            counts[_program_of(past, row)].update(asked)
-    if term in past.terms:
-        labs = {room.id for room in past.terms[term].catalog.single if room.kind == LAB}
-        for room, tenants in Campus(past).tenants(term).items():
-            for program in {_program_of(past, past.row_of(one.request)) for one in tenants if not one.waits}:
+            counts[_program_of(history, row)].update(asked)
+    if term in history.terms:
+        labs = {room.id for room in history.terms[term].catalog.single if room.kind == LAB}
+        for room, tenants in Campus(history).tenants(term).items():
+            for program in {_program_of(history, history.row_of(one.request)) for one in tenants if not one.waits}:
                 counts[program]["labs" if room in labs else "classrooms"] += 1
     names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
-    for (faculty_id, _), name in past.programs.items():
+    for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
     return [
         {
-            "faculty": past.faculties[key[0]], "program": name,
+            "faculty": history.faculties[key[0]], "program": name,
             **{column: counts[key][column] for column in COLUMNS[2:-1]}, "alike": names[key[0]].alike(name),
         }
-        for key, name in sorted(past.programs.items())
+        for key, name in sorted(history.programs.items())
     ]  # fmt: skip
 
 
-def _program_of(past: Chronicle, row: int | None) -> _Program:
-    assert row is not None, "a room is given by a request"
-    return past.asker_of(row)[:2]
+def _program_of(history: Chronicle, row: int | None) -> _Program:
+    assert row is not None, "every occupied room belongs to a request"
+    return history.asker_of(row)[:2]

@@ -1,4 +1,4 @@
-"""`aulario request --review`: show the rooms before they are taken."""
+"""`aulario request --review`: show the proposed rooms and ask whether to accept them."""
 
 from __future__ import annotations
 
@@ -22,32 +22,36 @@ from projections.rooms.limits import HOLD_MS_MAX
 
 
 def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
-    """The number of a program, by the newest log on this machine. Raises Stopped if the log does not have it: only the
-    faculty can give numbers."""
+    """Look up a program's id in the newest log on this machine.
 
-    def number(past: Chronicle) -> int | None:
-        found = (of for of in past.askers.values if of.faculty_id == faculty_id)
-        return next((of.program_id for of in found if program in (of.program, past.programs[of[:2]])), None)
+    Raise Stopped if the program is unknown, because only its faculty can assign an id.
+    """
+
+    def number(history: Chronicle) -> int | None:
+        found = (of for of in history.askers.values if of.faculty_id == faculty_id)
+        return next((of.program_id for of in found if program in (of.program, history.programs[of[:2]])), None)
 
     found = from_longest_log(cluster, Chronicle(), number)
     if found is None:
         known = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
-        raise Stopped(f"{known}: ask for its first ones without --review", REFUSED)
+        raise Stopped(f"{known}: send its first request without --review", REFUSED)
     return found
 
 
 def reviewed(
     config: ClusterConfig, faculty_id: int, program_id: int, asked: ProgramRequest, sockets: Context
 ) -> tuple[Res, int]:
-    """Have the servers hold rooms for some minutes, and ask the user whether to take them. Returns the result, and the
-    time that the servers took in µs. This needs the faculty's own key."""
+    """Hold rooms for a few minutes and ask the user whether to accept them. This needs the faculty's own key.
+
+    Return the result and the time spent waiting for the servers, in µs.
+    """
     term = config.term if asked.term is None else asked.term
     transaction_id = asked.transaction_id or ""
     reserve = Reserve(
         transaction_id, faculty_id, config.faculty(faculty_id).name, program_id, asked.program, term,
         asked.classrooms, asked.labs, asked.partial, asked.fit, asked.checks, HOLD_MS_MAX,
     )  # fmt: skip
-    proposal, elapsed_us = _answer(config, faculty_id, reserve, sockets)
+    proposal, elapsed_us = _send(config, faculty_id, reserve, sockets)
     if not isinstance(proposal, Proposal):
         return proposal, elapsed_us
     for title, rooms in zip(("classrooms", "labs", "mobile labs"), proposal[1:4], strict=True):
@@ -56,20 +60,20 @@ def reviewed(
     if lacks_hours(asked.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
     accept = is_yes(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
-    result, answered_us = _answer(config, faculty_id, Answer(transaction_id, faculty_id, accept), sockets)
+    result, answered_us = _send(config, faculty_id, Answer(transaction_id, faculty_id, accept), sockets)
     assert not isinstance(result, Proposal), "an answer ends a proposal"
     return result, elapsed_us + answered_us
 
 
-def _answer(
+def _send(
     config: ClusterConfig, faculty_id: int, request: Reserve | Answer, sockets: Context
 ) -> tuple[Proposal | Res, int]:
     security = security_of(config, principals.faculty(faculty_id))
     servers = {server.name: server.requests for server in config.servers}
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
     if isinstance(reply, NoReply):
-        return Res(request.transaction_id, UNKNOWN, None, "no server that leads answered"), reply.elapsed_us
+        return Res(request.transaction_id, UNKNOWN, None, "no primary answered"), reply.elapsed_us
     if isinstance(reply, Proposed):
         return reply.proposal, reply.elapsed_us
-    assert isinstance(reply.answer, Res), "terms are not asked about"
+    assert isinstance(reply.answer, Res), "a reservation must be answered with a result"
     return reply.answer, reply.elapsed_us

@@ -1,4 +1,4 @@
-"""`aulario room`: a term's rooms, and lists of rooms."""
+"""The `aulario room` command group."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _CORRECTIONS = "ops.rooms.corrections"
     "week": "ops.rooms.week:week",
 })  # fmt: skip
 def room() -> None:
-    """Show the rooms of a term, correct who has which, and check lists of rooms.
+    """List a term's rooms, correct their allocations, and validate room files.
 
     \b
     Examples:

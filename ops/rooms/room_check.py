@@ -1,4 +1,4 @@
-"""`aulario room check`: how a list of rooms is understood."""
+"""`aulario room check`: validate a room file and show how it is interpreted."""
 
 from __future__ import annotations
 
@@ -25,10 +25,11 @@ def check(
     cluster: ClusterOptions,
     output: str,
 ) -> None:
-    """Show how the list of rooms in FILE is understood: a CSV file or a spreadsheet, as universities have them.
+    """Validate the rooms in FILE, a CSV file or spreadsheet, and show how they are interpreted. Nothing is changed.
 
-    Nothing is changed anywhere. Exit code 0 if a term can open with these rooms, 1 if not: then each problem is named
-    with its line. Rooms can be kept for the faculties of a cluster; without one, for those that a new cluster has.
+    Rooms may be reserved for the cluster's faculties or, if there is no cluster, for those of a new one.
+
+    Exit status 0 if a term can be opened with these rooms; otherwise 1, and each problem is listed with its line.
 
     \b
     Examples:

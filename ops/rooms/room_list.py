@@ -1,4 +1,4 @@
-"""`aulario room list`: every room of a term, and the programs that have it."""
+"""`aulario room list`: list the rooms of a term and the programs that occupy them."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ COLUMNS = (
 @log_options
 @at_option
 @term_option
-@click.option("--free", is_flag=True, help="Only rooms that can be had.")
-@click.option("--taken", is_flag=True, help="Only rooms that somebody has, or that are held for somebody.")
-@click.option("--when", metavar="HOURS", help="As they are at these hours of the week: 'Tu 10-12'.")
-@click.option("--seats", type=click.IntRange(1, SEATS_MAX), help="Only rooms with at least so many seats.")
+@click.option("--free", is_flag=True, help="Only available rooms.")
+@click.option("--taken", is_flag=True, help="Only rooms that are allocated or held for a proposal.")
+@click.option("--when", metavar="HOURS", help="Show the state at these hours of the week, such as 'Tu 10-12'.")
+@click.option("--seats", type=click.IntRange(1, SEATS_MAX), help="Only rooms with at least this many seats.")
 @click.option("--need", "needs", type=NAME, multiple=True, metavar="LABEL",
               help="Only rooms with this label, which may be a building. May be repeated.")  # fmt: skip
 @output_option(TABLE, JSON, CSV, XLSX)
@@ -49,11 +49,11 @@ def list_rooms(
     needs: tuple[str, ...],
     output: str,
 ) -> None:
-    """Show the rooms of a term in the order of its list, with who has them. A room that is shared by the hour has a
-    line for each group.
+    """List the rooms of a term in catalog order, with their occupants. A room shared by the hour has one line per
+    section.
 
-    It is read from a log, as `aulario allocations` does. A term that nobody has asked for yet has the rooms that are
-    configured. What `-o xlsx` writes can be changed and read again as a list of rooms.
+    Like `aulario allocations`, this command reads a log. A term without requests shows the configured rooms. The output
+    of `-o xlsx` can be edited and imported again as a room file.
 
     \b
     Examples:
@@ -66,20 +66,20 @@ def list_rooms(
         raise click.UsageError("give either --free or --taken")
     hours = hours_typed(when)
 
-    def rooms(past: Chronicle) -> Sequence[Mapping[str, Any]]:
-        wanted = default_term(cluster, past.terms) if term is None else term
+    def rooms(history: Chronicle) -> Sequence[Mapping[str, Any]]:
+        wanted = default_term(cluster, history.terms) if term is None else term
         # Today's configuration says nothing about the rooms at an earlier point.
-        config = config_of_log(cluster) if wanted not in past.terms and at is None else None
+        config = config_of_log(cluster) if wanted not in history.terms and at is None else None
         if config is not None and wanted in (config.term, *(config.terms or ())):
             return [_row(RoomState(room, FREE), None) for room in configured_catalog(config).rooms]
-        require_term(wanted, past.terms)
-        single, tenants = Campus(past).rooms(wanted, hours=hours), Campus(past).tenants(wanted)
-        catalog = past.terms[wanted].catalog
+        require_term(wanted, history.terms)
+        single, tenants = Campus(history).rooms(wanted, hours=hours), Campus(history).tenants(wanted)
+        catalog = history.terms[wanted].catalog
         joined = [room for room in catalog.offered if room.parts]
         places = {room: position for position, room in enumerate(catalog.ids)}
         states = sorted((*single, *_joined(joined, single)), key=lambda one: places[one.room.id])
         return [
-            _row(state, None if number is None else Requests(past).story(number))
+            _row(state, None if number is None else Requests(history).story(number))
             for state in states for number in _holders(state, tenants, hours)
         ]  # fmt: skip
 
@@ -107,19 +107,19 @@ def list_rooms(
 
 
 def _joined(rooms: Iterable[Room], single: Iterable[RoomState]) -> Iterator[RoomState]:
-    """The states of joined rooms: each has the state of its first part that is not free."""
-    states = {one.room.id: one for one in single}
+    """Yield the state of each joined room, which is that of its first part that is not free."""
+    states = {state.room.id: state for state in single}
     for room in rooms:
         parts = [states[part] for part in room.parts]
-        yield next((one for one in parts if one.state != FREE), parts[0])._replace(room=room)
+        yield next((state for state in parts if state.state != FREE), parts[0])._replace(room=room)
 
 
 def _holders(state: RoomState, tenants: Mapping[str, Sequence[Tenant]], hours: Hours) -> Iterable[int | None]:
-    """The requests that have a room, each once, in the order of their hours; a single None if there is none."""
+    """Return the distinct requests that occupy a room, ordered by meeting time, or a single None if there are none."""
     if state.request is not None and not hours:
         return (state.request,)
-    there = {one for part in state.room.parts or (state.room.id,) for one in tenants.get(part, ())}
-    return dict.fromkeys(one.request for one in sorted(there) if do_meet(one.hours, hours)) or (None,)
+    there = {tenant for part in state.room.parts or (state.room.id,) for tenant in tenants.get(part, ())}
+    return dict.fromkeys(tenant.request for tenant in sorted(there) if do_meet(tenant.hours, hours)) or (None,)
 
 
 def _row(state: RoomState, story: Story | None) -> Mapping[str, Any]:

@@ -1,4 +1,4 @@
-"""Short lists of rooms."""
+"""Abbreviate lists of room ids with ranges."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Final
 from ops.terminal.output import in_a_row
 
 RANGE_MIN: Final = 3
-"""The least number of consecutive rooms that is shortened to the first and the last."""
+"""The minimum number of consecutive rooms that is abbreviated to a range."""
 
 
 def shortened(rooms: Sequence[str], to: str = "..") -> str | None:
-    """Room ids in a row. Rooms with consecutive numbers at the end are shortened to `FIRST..LAST`."""
+    """Join room ids, abbreviating consecutively numbered rooms to `FIRST..LAST`. Return None if there are none."""
     return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms, to)) or None
 
 
@@ -27,7 +27,7 @@ def _ranges(rooms: Sequence[str], to: str) -> Iterator[str]:
 
 
 def _next(room: str) -> str:
-    """The id with the next number; the same id if it does not end with a digit."""
+    """Return the id with its trailing number incremented, or unchanged if it does not end in a digit."""
     stem = room.rstrip("0123456789")
     digits = room[len(stem) :]
     return f"{stem}{int(digits) + 1:0{len(digits)}}" if digits.isascii() and digits else room

@@ -1,4 +1,4 @@
-"""The story of a request in words, for pages and terminals."""
+"""Describe the lifecycle of a request, for web pages and the terminal."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ HOURS_CHANGED: Final = "its hours were changed"
 _OWN_REASONS: Final = {
     SAMPLES_REPLACED: "story.samples_replaced", ROW_CHANGED: "story.row_changed", HOURS_CHANGED: "story.hours_changed",
 }  # fmt: skip
-"""The reasons that Aulario gives itself."""
+"""Translation keys for the release reasons that Aulario itself writes to the log."""
 
 
 class Step(NamedTuple):
-    """A sentence about an event, with its log time."""
+    """One event in a request's lifecycle: its sequence number, log time and description."""
 
     seq: int
     ts_us: int
@@ -28,7 +28,7 @@ class Step(NamedTuple):
 
 
 def steps(story: Story, say: Texts) -> Iterator[Step]:
-    """The steps of a request, in order."""
+    """Yield the steps of a request's lifecycle in order."""
     asked = asked_in_words(say, story.asked_classrooms, story.asked_labs, story.fit)
     yield Step(*story.decided, say("story.fewer" if story.partial else "story.asked", rooms=asked))
     if story.result == DENIED:
@@ -49,13 +49,13 @@ def steps(story: Story, say: Texts) -> Iterator[Step]:
 
 
 def reason_in_words(ending: Ending, say: Texts) -> str:
-    """Why rooms were given back, as it was typed; empty if no reason was given."""
+    """Return the reason for a release, or an empty string. Only Aulario's own reasons are translated."""
     reason = ending.reason or ""
     return say(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
 
 
 def actor_in_words(actor: str, say: Texts) -> str:
-    """The actor of an event in words: `Operación (ana)`."""
+    """Return the display name of an event's actor, such as `Operación (ana)`."""
     kind, _, name = actor.partition(":")
     called = say(f"people.{kind}")
     return f"{called} ({name})" if name else called

@@ -1,4 +1,4 @@
-"""`aulario term`: the terms."""
+"""The `aulario term` command group."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ops.terminal.lazy_group import LazyGroup
     "open": "ops.rooms.term_open:open_term",
 })  # fmt: skip
 def term() -> None:
-    """List the terms, open one with a list of rooms, and close those that are over.
+    """List terms, open a term with a room file, or close a finished term.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`aulario room use`: how much of the time and the seats of rooms is used."""
+"""`aulario room use`: report the time and seat utilization of rooms."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hour
 
 
 def figures(use: Use) -> Sequence[float | None]:
-    """The values of FIGURES: hours a week, and percentages."""
+    """Return the values for the FIGURES columns, in hours per week and percent."""
     filled = None if use.filled is None else _rounded(100 * use.filled)
     hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))
     return hours, used, _rounded(100 * use.share), filled, unknown
 
 
 def _rounded(value: float) -> float:
-    """Rounded to a tenth; an integer if that is one."""
+    """Round to one decimal place, returning an int for whole numbers."""
     tenths = round(value, 1)
     return int(tenths) if tenths.is_integer() else tenths
 
 
 @click.command()
 @log_options
-@click.option("--by", type=click.Choice(BY), default=BUILDING, show_default=True, help="What has a line of its own.")
+@click.option("--by", type=click.Choice(BY), default=BUILDING, show_default=True, help="How to group the rows.")
 @click.option("--when", metavar="HOURS", default="Mon-Fri 8-20", show_default=True,
-              help="The hours at which rooms could be used.")  # fmt: skip
+              help="The weekly hours during which rooms are available.")  # fmt: skip
 @term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def use(
@@ -47,12 +47,13 @@ def use(
     term: str | None,
     output: str,
 ) -> None:
-    """Show for how many hours a week rooms could be used and are used, and which part of their seats is filled then.
+    """Show room utilization: available and used hours per week, and the percentage of seats filled during use.
 
-    Each faculty is compared with the hours of all rooms. Students are those that requests name (--seats); hours of
-    requests that name none are "hours_unknown", and their seats do not count. Neither do closed rooms.
+    Each faculty's hours are compared with the available hours of all rooms. Enrollment comes from the requests
+    (--seats); requests without it count as "hours_unknown" and are left out of the seat percentage. Closed rooms are
+    excluded.
 
-    It is read from a log, as `aulario allocations` does.
+    Like `aulario allocations`, this command reads a log.
 
     \b
     Examples:
@@ -61,10 +62,10 @@ def use(
     """
     hours = hours_typed(when)
 
-    def read(past: Chronicle) -> tuple[Use, Sequence[Mapping[str, Any]]]:
-        wanted = default_term(cluster, past.terms) if term is None else term
-        require_term(wanted, past.terms)
-        uses = Uses(past, wanted, hours)
+    def read(history: Chronicle) -> tuple[Use, Sequence[Mapping[str, Any]]]:
+        wanted = default_term(cluster, history.terms) if term is None else term
+        require_term(wanted, history.terms)
+        uses = Uses(history, wanted, hours)
         return uses.whole(), list(_rows(uses, by))
 
     whole, rows = from_longest_log(cluster, Chronicle(), read)

@@ -1,4 +1,4 @@
-"""`aulario room week`: the meetings in rooms, by day and time."""
+"""`aulario room week`: show the weekly timetable of a room, building or program."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group",
 @click.argument("room", type=NAME, required=False)
 @log_options
 @at_option
-@click.option("--building", type=NAME, help="The rooms of this building.")
-@click.option("--program", type=NAME, help="The rooms of this program.")
+@click.option("--building", type=NAME, help="Only the rooms of this building.")
+@click.option("--program", type=NAME, help="Only the meetings of this program.")
 @term_option
 @click.option("--from", "first", type=DATE, metavar="DATE", help="With -o ics: the term's first day, 2026-08-03.")
 @click.option("--to", "last", type=DATE, metavar="DATE", help="With -o ics: its last day.")
@@ -48,12 +48,12 @@ def week(
     cluster: ClusterOptions,
     output: str,
 ) -> None:
-    """Show the week of ROOM, of a building or of a program, or else of all rooms: who has which room on which day, from
-    when to when.
+    """Show the weekly timetable of ROOM, a building, a program, or all rooms.
 
-    A calendar file (-o ics) has the same as weekly events. Terms have no dates, so it needs the first and the last day.
+    With -o ics, write the timetable as a calendar file with weekly events. Terms have no dates, so this requires --from
+    and --to.
 
-    It is read from a log, as `aulario allocations` does.
+    Like `aulario allocations`, this command reads a log.
 
     \b
     Examples:
@@ -63,16 +63,16 @@ def week(
       aulario room week --program "Cálculo I" -o ics --from 2026-08-03 --to 2026-11-28 > calculo.ics
     """
     if output != ICS and (first or last):
-        raise click.UsageError("--from and --to are for calendar files: -o ics")
+        raise click.UsageError("--from and --to require -o ics")
     if output == ICS and (first is None or last is None or first > last):
         raise click.UsageError("a calendar file needs the term's first and last day: --from 2026-08-03 --to 2026-11-28")
     if room is not None and cluster.data_dir is None and is_standalone_log(Path(room)):  # DATA_DIR without ROOM
         room, cluster = None, cluster._replace(data_dir=LOG_DIRECTORY.convert(room, None, None))
 
-    def read(past: Chronicle) -> tuple[Sequence[Mapping[str, Any]], str]:
-        wanted = default_term(cluster, past.terms) if term is None else term
-        meetings = _week(past, wanted, room, building, program)
-        calendar = "" if first is None or last is None else calendar_file(past, meetings, first.date(), last.date())
+    def read(history: Chronicle) -> tuple[Sequence[Mapping[str, Any]], str]:
+        wanted = default_term(cluster, history.terms) if term is None else term
+        meetings = _week(history, wanted, room, building, program)
+        calendar = "" if first is None or last is None else calendar_file(history, meetings, first.date(), last.date())
         return [row_of(one) for one in meetings], calendar
 
     rows, calendar = from_longest_log(cluster, Chronicle(), read, at=at)
@@ -87,21 +87,21 @@ def week(
 
 
 def _week(
-    past: Chronicle, term: str, room: str | None, building: str | None, program: str | None
+    history: Chronicle, term: str, room: str | None, building: str | None, program: str | None
 ) -> Sequence[Meeting]:
-    """The meetings of what was typed. Raises Stopped for a name that the term does not have."""
-    require_term(term, past.terms)
-    rooms = past.terms[term].catalog.single
+    """Return the meetings that match the filters. Raise Stopped for an unknown term, room, building or program."""
+    require_term(term, history.terms)
+    rooms = history.terms[term].catalog.single
     return week_of(
-        past, term,
-        room=_meant("room", room, [one.id for one in rooms]),
-        building=_meant("building", building, [one.building for one in rooms]),
-        program=_meant("program", program, past.programs.values()),
+        history, term,
+        room=_resolve_name("room", room, [one.id for one in rooms]),
+        building=_resolve_name("building", building, [one.building for one in rooms]),
+        program=_resolve_name("program", program, history.programs.values()),
     )  # fmt: skip
 
 
-def _meant(what: str, typed: str | None, names: Iterable[str]) -> str | None:
-    """The name of `names` that is spelled like the typed one. Raises Stopped if there is none."""
+def _resolve_name(what: str, typed: str | None, names: Iterable[str]) -> str | None:
+    """Return the entry of `names` that matches `typed`, ignoring spelling variants. Raise Stopped if none does."""
     if typed is None or typed in names:
         return typed
     found = next((name for name in names if spelling(name) == spelling(typed)), None)
@@ -111,7 +111,7 @@ def _meant(what: str, typed: str | None, names: Iterable[str]) -> str | None:
 
 
 def row_of(meeting: Meeting) -> Mapping[str, Any]:
-    """The values of COLUMNS for a meeting."""
+    """Return a meeting as a row with the keys in COLUMNS."""
     is_all_week = meeting.day is None
     return {
         "day": None if meeting.day is None else DAYS[meeting.day],

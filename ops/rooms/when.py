@@ -1,4 +1,4 @@
-"""The options `--when` and `--weeks`."""
+"""Parse the `--when` and `--weeks` options."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from projections.rooms.weeks import Weeks, week_texts, weeks_of
 
 
 def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:
-    """Read the hours of `--when`, and print how they were understood. Empty without the option. Raises UsageError."""
+    """Parse `--when` and print its interpretation to stderr. Return () if it is absent; raise UsageError if invalid."""
     if when is None:
         return ()
     from nodes.rooms.lists.hours import HoursReader, Unclear
@@ -24,7 +24,7 @@ def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:
 
 
 def weeks_typed(weeks: str | None) -> Weeks:
-    """Read the weeks of `--weeks`; 0 without the option. Raises UsageError."""
+    """Parse `--weeks` into a bit set. Return 0 if it is absent; raise UsageError if it is invalid."""
     if weeks is None:
         return 0
     try:

@@ -1,1 +1,1 @@
-"""What commands share: options, output, exit codes."""
+"""Shared command-line support: options, output formats and exit statuses."""

@@ -1,4 +1,4 @@
-"""Exit codes, and the sentence that a command prints for an error (docs/commands.md)."""
+"""Exit statuses, and the conversion of exceptions to error messages (docs/commands.md)."""
 
 from __future__ import annotations
 
@@ -20,23 +20,25 @@ UNREACHABLE = 3
 INTEGRITY = 4
 INTERRUPTED = 130
 READER_LEFT = 141
-"""The status that a shell gives to a program which SIGPIPE ended."""
+"""The status that a shell reports for a program killed by SIGPIPE."""
 
 
 class Stopped(Exception):
-    """Ends a command: the sentence goes to stderr, `exit_code` to the shell."""
+    """Abort a command: the message is printed to stderr and the process exits with `exit_code`."""
 
     def __init__(self, sentence: str, exit_code: int) -> None:
         super().__init__(sentence)
         self.exit_code = exit_code
 
     def __reduce__(self) -> tuple[type[Stopped], tuple[str, int]]:
-        return type(self), (str(self), self.exit_code)  # a child process hands it to its parent
+        return type(self), (str(self), self.exit_code)  # pickled when a child process sends it to its parent
 
 
 class OutputLost(Exception):
-    """stdout refuses output: its disk is full, or it is closed. With `reader_left` (a pipe to `head`) the command ends
-    without a message."""
+    """Writing to stdout failed, because the disk is full or the stream is closed.
+
+    With `reader_left` (a broken pipe, as with `| head`), the command exits without a message.
+    """
 
     def __init__(self, why: str, exit_code: int = UNREACHABLE, *, reader_left: bool = False) -> None:
         super().__init__(why)
@@ -59,17 +61,17 @@ _EXIT_CODES: Mapping[str, int] = {
     "REGISTRY_DAMAGED": INTEGRITY,
     "WRONG_CLUSTER": INTEGRITY,
 }
-"""Exit codes by the stable code of an error, so that its module need not be imported."""
+"""Exit statuses keyed by error code rather than class, to avoid importing the modules that define the errors."""
 
 
-_LEADS_NOWHERE = frozenset({
+_BAD_PATH_ERRNOS = frozenset({
     errno.ENOENT, errno.ENOTDIR, errno.EISDIR, errno.EEXIST, errno.ELOOP, errno.ENAMETOOLONG, errno.EACCES, errno.EPERM,
 })  # fmt: skip
-"""Errors of a path that is missing, of the wrong kind, or not permitted."""
+"""The errno values for a path that is missing, of the wrong type or not accessible."""
 
 
 def ending(error: Exception) -> tuple[str, int] | None:
-    """The sentence and exit code of an expected error or one of the system; None for a fault of this program."""
+    """Return the message and exit status for an expected or operating system error, or None for a bug."""
     if isinstance(error, Stopped):
         return str(error), error.exit_code
     if isinstance(error, EsError):
@@ -79,33 +81,34 @@ def ending(error: Exception) -> tuple[str, int] | None:
         if error.errno in DISK_REFUSES:
             exit_code = UNREACHABLE
         else:
-            exit_code = USAGE if error.filename and error.errno in _LEADS_NOWHERE else REFUSED
+            exit_code = USAGE if error.filename and error.errno in _BAD_PATH_ERRNOS else REFUSED
         return (f"{error.filename}: {what}" if error.filename else what), exit_code
     if isinstance(error, MemoryError):
-        return "there is no memory left", UNREACHABLE
+        return "out of memory", UNREACHABLE
     return None
 
 
 def leave_with(command: Callable[[], object]) -> NoReturn:
-    """Run a click command without its `standalone_mode`, and exit with its status.
+    """Run a click command that has `standalone_mode` off, and exit with its status.
 
-    An expected error or one of the system becomes one sentence on stderr. Ctrl-C and SIGTERM give 130. Lost output is
-    an error."""
-    exit_code = _left_with(command)
+    Expected and operating system errors are printed to stderr without a traceback. Ctrl-C and SIGTERM exit with 130.
+    Failing to write the output is an error.
+    """
+    exit_code = _exit_code_of(command)
     try:
         sys.stdout.flush()
     except OutputLost as lost:
-        exit_code = exit_code or _say_lost(lost)
-    gc.freeze()  # or Python would look for garbage among all modules before it ends
+        exit_code = exit_code or _report_lost_output(lost)
+    gc.freeze()  # skip the full garbage collection at interpreter shutdown
     sys.exit(exit_code)
 
 
-def _left_with(command: Callable[[], object]) -> int:
+def _exit_code_of(command: Callable[[], object]) -> int:
     try:
-        left_with = command()
-        return left_with if isinstance(left_with, int) else OK
+        result = command()
+        return result if isinstance(result, int) else OK
     except OutputLost as lost:
-        return _say_lost(lost)
+        return _report_lost_output(lost)
     except click.Abort:
         return INTERRUPTED
     except click.ClickException as error:
@@ -120,7 +123,7 @@ def _left_with(command: Callable[[], object]) -> int:
         return exit_code
 
 
-def _say_lost(lost: OutputLost) -> int:
+def _report_lost_output(lost: OutputLost) -> int:
     if not lost.is_silent:
         click.echo(f"Error: the output was lost: {lost}", err=True)
     return lost.exit_code

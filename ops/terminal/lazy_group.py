@@ -1,4 +1,4 @@
-"""A group of commands that imports the module of a command only when that command is asked for."""
+"""Lazy loading of click subcommands."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import click
 
 
 class LazyGroup(click.Group):
-    """`lazy`: by name, where a command is, as "MODULE:ATTRIBUTE"."""
+    """A group that imports a subcommand on first use. `lazy` maps command names to "MODULE:ATTRIBUTE"."""
 
     def __init__(self, *arguments: Any, lazy: Mapping[str, str], **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -24,7 +24,7 @@ class LazyGroup(click.Group):
         if (place := self._lazy.get(cmd_name)) is None:
             return None
         module, _, attribute = place.partition(":")
-        gc.disable()  # what modules define stays: to look for garbage among it takes a tenth of a short command
+        gc.disable()  # imported objects are permanent, and scanning them takes a tenth of a short command's time
         command = getattr(import_module(module), attribute)
         gc.freeze()
         gc.enable()

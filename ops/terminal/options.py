@@ -1,4 +1,4 @@
-"""Options that several verbs share."""
+"""Options shared by several commands, and formatting of commands that users can paste into a shell."""
 
 from __future__ import annotations
 
@@ -24,17 +24,20 @@ from ops.terminal.time_zone import show_times_in
 Command = TypeVar("Command", bound=Callable[..., Any])
 
 
-class _NamedPath(click.Path):
-    """Refuses an empty text, which would mean the current directory."""
+class _NonEmptyPath(click.Path):
+    """A path parameter that rejects the empty string, which would mean the current directory."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if value == "":
-            self.fail("a path is expected, not an empty text", param, ctx)
+            self.fail("the path must not be empty", param, ctx)
         return super().convert(value, param, ctx)
 
 
 class _ConfigOption(click.Option):
-    """`--config` and `--dir` exclude each other. One on the command line overrides the other in the environment."""
+    """The `--config` option, which is mutually exclusive with `--dir`.
+
+    Either option on the command line overrides the other's environment variable.
+    """
 
     def consume_value(self, ctx: click.Context, opts: Mapping[str, Any]) -> tuple[Any, ParameterSource]:
         if "directory" not in opts:
@@ -44,16 +47,16 @@ class _ConfigOption(click.Option):
         return None, ParameterSource.DEFAULT
 
 
-class _Name(click.types.StringParamType):
-    """A name, with its accents composed: some keyboards and file systems decompose them."""
+class _NameType(click.types.StringParamType):
+    """A name parameter that composes accents, because some keyboards and file systems decompose them."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
         return composed(super().convert(value, param, ctx))
 
 
-NAME = _Name()
-DIRECTORY = _NamedPath(file_okay=False, path_type=Path)
-FILE = _NamedPath(dir_okay=False, path_type=Path)
+NAME = _NameType()
+DIRECTORY = _NonEmptyPath(file_okay=False, path_type=Path)
+FILE = _NonEmptyPath(dir_okay=False, path_type=Path)
 FILE_THERE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 directory_option = click.option(
@@ -71,28 +74,27 @@ config_option = click.option(
     cls=_ConfigOption,
     type=FILE,
     envvar="AULARIO_CONFIG",
-    help="A configuration file, instead of the one of --dir.",
+    help="Use this configuration file instead of the one in --dir.",
 )
-parent_option = click.option("--parent", type=int, hidden=True, help="End when the process with this id does.")
+parent_option = click.option("--parent", type=int, hidden=True, help="Exit when the process with this id exits.")
 columns_option = click.option(
     "--columns",
     metavar="NAMES",
-    help="What the columns hold, in their order; - passes one over, and an unknown word is a label.",
+    help="The meaning of each column, in order. Use - to skip a column; any unknown name becomes a room label.",
 )
 sheet_option = click.option(
     "--sheet",
     "sheets",
     multiple=True,
     metavar="NAME",
-    help="Read this sheet of a spreadsheet, not the longest one. May be repeated: they are read together.",
+    help="Read this sheet instead of the longest one. Repeat to combine several sheets.",
 )
 
 DATE = click.DateTime(["%Y-%m-%d"])
 
 
 def configuration(directory: Path, config_file: Path | None) -> ClusterConfig:
-    """The configuration that `--config` or `--dir` names. From then on, times are shown in its zone. Raises
-    ConfigError."""
+    """Load the configuration selected by `--config` or `--dir`, and display times in its zone. Raise ConfigError."""
     if config_file is not None:
         config = load(config_file, os.environ, {}, names=faculty_names())
     else:
@@ -102,7 +104,7 @@ def configuration(directory: Path, config_file: Path | None) -> ClusterConfig:
 
 
 class ClusterOptions(NamedTuple):
-    """The cluster that a command is about: `--dir` and `--config`, and DATA_DIR if the command can read one log."""
+    """The options that select a cluster: `--dir`, `--config` and, for commands that can read a single log, DATA_DIR."""
 
     directory: Path
     config_file: Path | None = None
@@ -110,16 +112,16 @@ class ClusterOptions(NamedTuple):
 
     @property
     def where(self) -> str:
-        """The options that name this cluster in another command."""
+        """The `--dir` or `--config` option that selects this cluster, quoted for a shell."""
         return where_of(self.directory, self.config_file)
 
     def configuration(self) -> ClusterConfig:
-        """See `configuration`."""
+        """Load the cluster's configuration and display times in its zone. Raise ConfigError."""
         return configuration(self.directory, self.config_file)
 
 
 def cluster_options(command: Command) -> Command:
-    """Give a command `--dir` and `--config`, as one parameter `cluster`."""
+    """Add `--dir` and `--config` to a command, which receives them as the parameter `cluster`."""
 
     def run(
         *arguments: Any, directory: Path, config_file: Path | None, data_dir: Path | None = None, **options: Any
@@ -131,8 +133,8 @@ def cluster_options(command: Command) -> Command:
 
 
 def process_options(command: Command) -> Command:
-    """The options of every process: its configuration, its log, and the parent it dies with."""
-    command = _worth_another_start(command)
+    """Add the options of long-running processes: configuration, logging and the parent process to exit with."""
+    command = _restart_on_failure(command)
     for option in reversed(
         (
             directory_option,
@@ -143,7 +145,7 @@ def process_options(command: Command) -> Command:
                 type=click.Choice(["debug", "info", "warning", "error"]),
                 default="info",
                 show_default=True,
-                help="The least level that is logged.",
+                help="The minimum level to log.",
             ),
             parent_option,
         )
@@ -152,9 +154,11 @@ def process_options(command: Command) -> Command:
     return command
 
 
-def _worth_another_start(command: Command) -> Command:
-    """End with UNREACHABLE after a fault of this program or the system, so that the process is started again. REFUSED
-    calls for a person."""
+def _restart_on_failure(command: Command) -> Command:
+    """Wrap a command to exit with UNREACHABLE after a bug or system error, so that the process is restarted.
+
+    REFUSED is reserved for failures that need an operator.
+    """
 
     def run(*arguments: Any, **options: Any) -> Any:
         try:
@@ -175,19 +179,21 @@ def _worth_another_start(command: Command) -> Command:
 
 
 def where_of(directory: Path, config_file: Path | None) -> str:
-    """The options that name this cluster in another command."""
+    """Return the `--dir` or `--config` option that selects a cluster, quoted for a shell."""
     return pasteable_option("--config", config_file) if config_file else pasteable_option("--dir", directory)
 
 
 def pasteable_option(name: str, value: object) -> str:
-    """An option with its value, quoted for a shell. A value that looks like an option is joined with `=`."""
+    """Return an option and its value, quoted for a shell. A value that starts with `-` is attached with `=`."""
     text = str(value)
     return f"{name}{'=' if text.startswith('-') else ' '}{shlex.quote(text)}"
 
 
 def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> str:
-    """A command to paste into a shell. Empty `options` are left out. Arguments that look like options go to the end,
-    after `--`."""
+    """Return an `aulario` command line that can be pasted into a shell.
+
+    Empty `options` are omitted. If an argument starts with `-`, all arguments go last, after `--`.
+    """
     texts = [str(argument) for argument in arguments]
     given, wanted = [shlex.quote(text) for text in texts], [option for option in options if option]
     if any(text.startswith("-") for text in texts):
@@ -196,16 +202,16 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
 
 
 def commands_if_not_reached(where: str) -> tuple[str, ...]:
-    """Lines with the commands that show why nothing answers."""
+    """Return the lines that suggest how to diagnose an unreachable cluster."""
     return (
-        "What runs, and whose keys are known here (of a process that has a new one: aulario keys allow):",
+        "Check that the processes are running and their keys are allowed (add a new key with aulario keys allow):",
         f"  aulario status {where}",
         f"  aulario keys list {where}",
     )
 
 
 def require_name(argument: str, text: str) -> None:
-    """Raises click's UsageError if `text` is not a valid name."""
+    """Raise click.UsageError if `text` is not a valid name."""
     if fault := name_fault(text):
         shown = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} of them"
         raise click.UsageError(f"{argument} {fault}, not {shown}")

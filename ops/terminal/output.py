@@ -28,18 +28,18 @@ XLSX = "xlsx"
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 COLUMN_CHARS_MAX = 44
-"""On a terminal a column is shown whole up to this width."""
+"""On a terminal, columns are never truncated below this width."""
 LAST_COLUMN_CHARS_MIN = 10
-"""The last column gets at least this width, if it needs it."""
+"""The last column is never narrowed below this width."""
 CELLS_CACHED = 4_096
 
 FORMULA_BEGINS = ("=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20")
-"""A spreadsheet takes text that begins so for a formula. The last four are full-width forms of the others."""
+"""Prefixes that make a spreadsheet treat text as a formula. The last four are full-width forms of the others."""
 
 
 def output_option(*formats: str) -> Callable[[Command], Command]:
-    """The option `-o`; the first format is the default."""
-    guarded = " In csv an apostrophe stands before a text that begins with = + - or @." if CSV in formats else ""
+    """Return the `-o` option for these formats. The first is the default."""
+    guarded = " In csv, text that starts with = + - or @ is prefixed with an apostrophe." if CSV in formats else ""
     return click.option(
         "-o", "--output", type=click.Choice(formats), default=formats[0], show_default=True,
         help=f"Output format.{guarded}",
@@ -47,12 +47,12 @@ def output_option(*formats: str) -> Callable[[Command], Command]:
 
 
 def print_json(value: object) -> None:
-    """One object on one line; paths as strings."""
+    """Print a value as one line of JSON. Paths become strings."""
     click.echo(json_encoder()(value))
 
 
 def print_rows(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], output: str) -> None:
-    """Rows of the same columns: a table, CSV or a spreadsheet with a header, or one JSON object a line."""
+    """Print rows as a table, CSV or XLSX with a header, or as one JSON object per line."""
     if output == JSON:
         encode = json_encoder()
         sys.stdout.writelines(f"{encode(row)}\n" for row in rows)
@@ -67,23 +67,24 @@ def print_rows(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], output
 
 def _print_workbook(columns: Sequence[str], rows: Iterable[Mapping[str, Any]]) -> None:
     if sys.stdout.isatty():
-        raise click.UsageError("a spreadsheet is no text for a terminal: write it to a file, with > rooms.xlsx")
+        raise click.UsageError("cannot write a spreadsheet to a terminal; redirect it to a file: > rooms.xlsx")
     from ops.terminal.workbook import workbook
 
     click.echo(workbook(columns, ([_sheet_cell(row.get(column)) for column in columns] for row in rows)), nl=False)
 
 
 def write_csv(file: TextIO, columns: Sequence[str], rows: Iterable[Sequence[Any]]) -> None:
-    """CSV with a header; None is empty. Text that a spreadsheet would take for a formula gets an apostrophe in front.
+    """Write rows as CSV with a header. Errors of the stream, such as OSError, propagate.
 
-    Raises OSError, or what the stream raises."""
+    None becomes an empty field. Text that a spreadsheet would treat as a formula is prefixed with an apostrophe.
+    """
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(columns)
     writer.writerows([_field(value) for value in row] for row in rows)
 
 
 def csv_text(rows: Iterable[Sequence[Any]]) -> str:
-    """The same as a text, without a header."""
+    """Return rows as CSV text without a header, escaped as in `write_csv`."""
     text = StringIO()
     csv.writer(text, lineterminator="\n").writerows([_field(value) for value in row] for row in rows)
     return text.getvalue()
@@ -92,10 +93,12 @@ def csv_text(rows: Iterable[Sequence[Any]]) -> str:
 def print_table(
     rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title: str | None = None, whole: Collection[str] = ()
 ) -> None:
-    """A table at most as wide as the terminal; without a terminal, lines are as long as they need to be.
+    """Print a table that fits the terminal. If stdout is not a terminal, the width is unlimited.
 
-    Columns longer than COLUMN_CHARS_MAX are cut, except those in `whole`. In a narrow terminal the gaps shrink first,
-    then the last column is folded. If that is not enough, each row becomes a block with one line for each column."""
+    Columns wider than COLUMN_CHARS_MAX are truncated, except those in `whole`. In a narrow terminal the gaps shrink
+    first, then the last column wraps. If the table still does not fit, each row is printed as a block with one line per
+    column.
+    """
     from rich.cells import cell_len
 
     if title is not None:
@@ -119,14 +122,14 @@ def print_table(
 
 
 def print_timed_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str]) -> None:
-    """A table with the time zone in the header of its column `time`."""
+    """Print a table, adding the time zone to the header of its `time` column."""
     zoned = f"time ({zone_name()})"
     shown = [zoned if column == "time" else column for column in columns]
     print_table(({**row, zoned: row["time"]} for row in rows), shown)
 
 
 def _gaps(columns: Sequence[str], *, roomy: bool) -> int:
-    """How many characters of a line are not in a column."""
+    """Return the total width of a line's margins and gaps between columns."""
     return 3 * len(columns) + 1 if roomy else len(columns) - 1
 
 
@@ -145,7 +148,7 @@ def _print_grid(
         """Return the lines of a cell, each as wide as its column."""
         if cell.isascii() and len(cell) <= width:
             return (cell.ljust(width),)
-        pieces = (cell,) if cell_len(cell) <= width else _in_pieces(cell, width, can_fold)
+        pieces = (cell,) if cell_len(cell) <= width else _fit_cell(cell, width, can_fold)
         return [set_cell_size(piece, width) for piece in pieces]
 
     def lines(row: Sequence[str]) -> Iterator[str]:
@@ -161,8 +164,8 @@ def _print_grid(
     sys.stdout.flush()
 
 
-def _in_pieces(text: str, width: int, can_fold: bool) -> Sequence[str]:
-    """The lines of a text that is longer than its column: it is broken between words, or else cut."""
+def _fit_cell(text: str, width: int, can_fold: bool) -> Sequence[str]:
+    """Fit overlong text into a column: wrap it between words if `can_fold`, otherwise truncate it."""
     from rich.cells import cell_len, chop_cells, set_cell_size
 
     if not can_fold:
@@ -186,36 +189,36 @@ def _print_blocks(columns: Sequence[str], cells: Sequence[Sequence[str]]) -> Non
 
 
 def printable(text: str) -> str:
-    """`text` with control characters replaced by �: they could move the cursor or reverse the writing."""
+    """Replace control characters with �, since they could move the cursor or reverse the text direction."""
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else "\N{REPLACEMENT CHARACTER}" for char in text)
 
 
 def count(number: int, noun: str, plural: str | None = None) -> str:
-    """The number with its noun: `1 event`, `2 events`. Irregular nouns need `plural`."""
+    """Return a number and its noun: `1 event`, `2 events`. Pass `plural` for irregular nouns."""
     return f"{number} {noun if number == 1 else plural or f'{noun}s'}"
 
 
 def in_a_row(names: Iterable[str]) -> str:
-    """Names joined with blanks, or with `; ` if a name has a blank itself."""
+    """Join names with spaces, or with `; ` if any name contains a space."""
     names = tuple(names)
     return ("; " if " " in "".join(names) else " ").join(names)
 
 
 def time_text(ts_us: int) -> str:
-    """A time of the log as local time, to the second."""
+    """Format a log timestamp as local time, to the second."""
     return local(ts_us).isoformat(" ")[: len("2026-08-03 14:30:00")]
 
 
 def receipt_line(receipt: Receipt) -> str:
-    """A receipt as a line for people."""
+    """Format a receipt as one human-readable line."""
     copies = "1 copy" if receipt.copies == 1 else f"{receipt.copies} copies"
     return f"receipt      epoch {receipt.epoch}, seq {receipt.seq}, {copies}, hash {receipt.hash}"
 
 
 def in_order(name: str) -> list[tuple[int, str]]:
-    """A sort key for names: `faculty-2` comes before `faculty-10`."""
+    """Return a natural sort key, so that `faculty-2` sorts before `faculty-10`."""
     return [(int(word), "") if word.isdigit() else (0, word) for word in re.split("([0-9]+)", name)]
 
 
@@ -245,7 +248,7 @@ def _text_of(value: object) -> str:
 
 
 def json_encoder() -> Callable[[object], str]:
-    """A function that makes JSON of a value; characters that stdout cannot encode are escaped."""
+    """Return a function that encodes a value as JSON, escaping non-ASCII characters unless stdout is UTF-8."""
     return _encoder(sys.stdout.encoding)
 
 

@@ -1,4 +1,4 @@
-"""Ask for a confirmation at the terminal."""
+"""Confirmation prompts and the `--yes` option."""
 
 from __future__ import annotations
 
@@ -8,15 +8,17 @@ import click
 
 from ops.terminal.exits import REFUSED, Stopped
 
-yes_option = click.option("--yes", is_flag=True, help="Do it without a question.")
+yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 
 
 def confirmed(question: str, yes: bool) -> None:
-    """Return if the answer is yes, or `yes` is set. Raises Stopped if it is no, and click's UsageError without a
-    terminal."""
+    """Ask for confirmation unless `yes` is set.
+
+    Raise Stopped if the user declines, and click.UsageError if stdin is not a terminal.
+    """
     if yes:
         return
     if not sys.stdin.isatty():
-        raise click.UsageError("there is no terminal to ask at: add --yes")
+        raise click.UsageError("cannot ask for confirmation without a terminal: add --yes")
     if not click.confirm(question, err=True):
         raise Stopped("nothing was done", REFUSED)

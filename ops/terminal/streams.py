@@ -1,4 +1,4 @@
-"""stdout and stderr of a command. Output that stdout refuses is reported, and never written twice."""
+"""Replacements for stdout and stderr that report failed writes and never write output twice."""
 
 from __future__ import annotations
 
@@ -16,35 +16,37 @@ from ops.terminal.exits import OK, UNREACHABLE, OutputLost
 
 
 class _Stream(io.FileIO):
-    """A descriptor that discards everything after its first error: its buffer would write the same again."""
+    """A raw stream that discards all writes after its first error, because the buffer above it would retry them."""
 
-    _refused = False
+    _failed = False
 
     def write(self, data: Any, /) -> int:
-        """The number of bytes written. Raises what `_refuse` raises."""
-        if self._refused:
+        """Write data and return the number of bytes written. Errors are passed to `_on_error`."""
+        if self._failed:
             return len(data)
         try:
             while (taken := super().write(data)) is None:
                 select.select([], [self], [])  # the descriptor is non-blocking
         except OSError as error:
-            self._refused = True
-            self._refuse(error)
+            self._failed = True
+            self._on_error(error)
             return len(data)
         return taken
 
-    def _refuse(self, error: OSError) -> None:
-        """For stderr: there is no other place to report it."""
+    def _on_error(self, error: OSError) -> None:
+        """Handle a write error. The default, for stderr, ignores it because there is nowhere to report it."""
 
 
 class _Stdout(_Stream):
-    def _refuse(self, error: OSError) -> None:
+    def _on_error(self, error: OSError) -> None:
         raise OutputLost(f"stdout: {error.strerror}", reader_left=isinstance(error, BrokenPipeError)) from None
 
 
-class _Unbroken(_Stdout):
-    """A write can be interrupted while it waits for its reader, but not half way. Not for terminals: they may take a
-    single byte. Nor for files, which have no reader and take much at once."""
+class _AtomicStdout(_Stdout):
+    """A stdout whose writes can be interrupted while they wait for the reader, but never halfway through.
+
+    Not used for terminals, which may accept a single byte, or for files, which never block and take large writes.
+    """
 
     def write(self, data: Any, /) -> int:
         with interruptible():
@@ -52,8 +54,8 @@ class _Unbroken(_Stdout):
         return super().write(memoryview(data)[: select.PIPE_BUF])
 
 
-class _Buffer(io.BufferedWriter):
-    """An interrupt between a write and its bookkeeping would repeat the output. So it waits."""
+class _SignalSafeBuffer(io.BufferedWriter):
+    """A buffer that defers interrupts, since one between a write and its bookkeeping would duplicate the output."""
 
     def write(self, data: Any, /) -> int:
         with only_while_waiting():
@@ -65,41 +67,44 @@ class _Buffer(io.BufferedWriter):
 
 
 def ready_streams() -> None:
-    """Replace stdout and stderr, so that lost output raises OutputLost and characters that they cannot encode are
-    escaped.
+    """Replace stdout and stderr so that lost output raises OutputLost and unencodable characters are escaped.
 
-    A closed stream is opened on /dev/null for reading: otherwise the next file would get its number."""
+    A closed standard descriptor is opened read-only on /dev/null; otherwise the next file opened would reuse it.
+    """
     for descriptor in range(3):
         try:
             os.fstat(descriptor)
         except OSError:
             os.set_inheritable(os.open(os.devnull, os.O_RDONLY), True)
-    raw = _Stdout if os.isatty(1) or stat.S_ISREG(os.fstat(1).st_mode) else _Unbroken
-    buffer = (io.BufferedWriter if os.isatty(1) else _Buffer)(raw(1, "wb", closefd=False))
+    raw = _Stdout if os.isatty(1) or stat.S_ISREG(os.fstat(1).st_mode) else _AtomicStdout
+    buffer = (io.BufferedWriter if os.isatty(1) else _SignalSafeBuffer)(raw(1, "wb", closefd=False))
     sys.stdout = _text(buffer, sys.stdout, "backslashreplace")
     sys.stderr = _text(io.BufferedWriter(_Stream(2, "wb", closefd=False)), sys.stderr, "backslashreplace")
 
 
 def _text(stream: Any, before: Any, errors: str) -> io.TextIOWrapper:
-    """A text stream with the settings of `before`, which is None if it was closed."""
+    """Wrap `stream` for text with the settings of the original stream `before`, which is None if it was closed."""
     encoding = "utf-8" if before is None else before.encoding
     line_buffering = before is not None and before.line_buffering
     return io.TextIOWrapper(stream, encoding, errors, line_buffering=line_buffering)
 
 
 def rest(seconds: float) -> None:
-    """Flush stdout, then wait. Raises OutputLost if the reader of stdout leaves."""
+    """Flush stdout and sleep. Raise OutputLost if the reader closes stdout in the meantime."""
     sys.stdout.flush()
     stdout = select.poll()
-    stdout.register(1, 0)  # only reports that the reader left
+    stdout.register(1, 0)  # no events requested, so poll reports only errors and hang-ups
     if stdout.poll(seconds * 1_000):
-        raise OutputLost("stdout: nobody reads it", reader_left=True)
+        raise OutputLost("stdout: closed by the reader", reader_left=True)
 
 
 @contextmanager
 def telling(outcome: str, exit_code: int = OK) -> Iterator[None]:
-    """For a block that prints an `outcome`. If stdout refuses it, stderr gets that sentence instead, also if the reader
-    has left. The command ends with `exit_code`, or with UNREACHABLE if that is 0."""
+    """Ensure that the user learns the `outcome` of a command even if the enclosed block cannot print it.
+
+    If stdout fails, even with a broken pipe, `outcome` goes to stderr. The command then exits with `exit_code`, or with
+    UNREACHABLE if that is 0.
+    """
     try:
         yield
         sys.stdout.flush()

@@ -1,6 +1,6 @@
-"""The time zone of pages, tables, explanations and spreadsheets.
+"""The time zone used to display times in pages, tables, explanations and spreadsheets.
 
-It is `time_zone` of the configuration, or else this machine's. JSON and CSV have UTC.
+It is the configured `time_zone`, or else this machine's zone. JSON and CSV always use UTC.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from typing import Final
 from zoneinfo import ZoneInfo
 
-_MACHINES: Final = "/etc/localtime"
+_LOCALTIME_PATH: Final = "/etc/localtime"
 _configured: ZoneInfo | None = None
 
 
@@ -22,7 +22,7 @@ def show_times_in(zone: str | None) -> None:
 
 
 def local(ts_us: int) -> datetime:
-    """Microseconds since the epoch, as in the log, as a local time."""
+    """Convert a log timestamp (microseconds since the Unix epoch) to the display zone."""
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC).astimezone(_configured)
 
 
@@ -34,8 +34,8 @@ def with_zone(time: datetime) -> datetime:
 
 
 def zone_name() -> str:
-    """The name of the zone: `America/Bogota`, or `-05` if the machine does not know its place."""
+    """Return the display zone's name, such as `America/Bogota`, or `-05` if the machine has no named zone."""
     if _configured is not None:
         return _configured.key
-    place = os.environ.get("TZ") or os.path.realpath(_MACHINES).partition("/zoneinfo/")[2]
+    place = os.environ.get("TZ") or os.path.realpath(_LOCALTIME_PATH).partition("/zoneinfo/")[2]
     return place.removeprefix("Etc/") or "/".join(dict.fromkeys(time.tzname))

@@ -1,4 +1,4 @@
-"""Rows as a spreadsheet. Text stays text; times are dates in the local time zone."""
+"""XLSX output. Text is never interpreted as a formula or number; times become dates in the display zone."""
 
 from __future__ import annotations
 
@@ -12,12 +12,14 @@ from xlsxwriter import Workbook
 from ops.terminal.time_zone import zone_name
 
 BUTTON_CHARS: Final = 4
-"""The width of the filter button, which covers a part of the title."""
+"""The width of the filter button, which covers part of the column title."""
 
 
 def workbook(columns: Sequence[str], rows: Iterable[Sequence[str | int | float | datetime | None]]) -> bytes:
-    """An XLSX file with one sheet. The header of dates shows the time zone by its number format, so that programs read
-    the plain name."""
+    """Return the rows as an XLSX file with one sheet.
+
+    A date column's header shows the time zone through its number format, so programs still read the plain title.
+    """
     file = BytesIO()
     with Workbook(file, {"in_memory": True}) as book:
         sheet = book.add_worksheet()

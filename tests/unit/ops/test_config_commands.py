@@ -233,7 +233,7 @@ def test_another_number_of_servers_than_a_cluster_has_is_refused(tmp_path: Path)
     assert (made.returncode, ", 3 servers, " in made.stdout) == (0, True)
     for verb in ("init", "up"):
         refused = aulario(verb, "--dir", tmp_path, "--servers", 4)
-        why = "the cluster has 3 servers, not 4: its tables [[servers]] say which"
+        why = "the cluster has 3 servers, not 4: see its [[servers]] tables"
         assert (refused.returncode, refused.stderr) == (2, f"Error: {tmp_path}/aulario.toml: {why}\n")
 
 
@@ -310,7 +310,7 @@ def test_data_without_their_configuration_become_no_other_cluster(tmp_path: Path
         refused = aulario(verb, "--dir", tmp_path)
         assert (refused.returncode, refused.stdout) == (2, "")
         assert refused.stderr == (
-            f"Error: {tmp_path} has data of a cluster (server-a), and its aulario.toml is missing: put it back\n"
+            f"Error: {tmp_path} has data of a cluster (server-a), and its aulario.toml is missing: restore that file\n"
         )
         assert not (tmp_path / "aulario.toml").exists()
     kept.rename(tmp_path / "aulario.toml")
@@ -332,7 +332,8 @@ def test_one_cluster_is_named_and_the_command_line_goes_before_the_environment(t
         assert len(json.loads(shown.stdout)["faculties"]) == faculties
     for verb in (("up",), ("init",), ("status",), ("config", "validate")):
         nowhere = aulario(*verb, "--dir", "", cwd=tmp_path)
-        assert (nowhere.returncode, nowhere.stdout, "'--dir': a path is expected" in nowhere.stderr) == (2, "", True)
+    assert (nowhere.returncode, nowhere.stdout) == (2, "")
+    assert "'--dir': the path must not be empty" in nowhere.stderr
 
 
 def test_the_environment_names_the_cluster_for_every_command(tmp_path: Path, history: Path) -> None:
@@ -355,7 +356,7 @@ def test_who_comes_at_the_same_time_finds_the_cluster_made(tmp_path: Path) -> No
 
 def test_who_is_not_alone_is_told_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_dir, "ALONE_WITHIN_S", 0.0)
-    with cluster_dir.alone_in(tmp_path), pytest.raises(ConfigError, match="another command is making a cluster in"):
+    with cluster_dir.alone_in(tmp_path), pytest.raises(ConfigError, match="another command is creating a cluster in"):
         cluster_dir.prepare(tmp_path, overrides={})
     assert cluster_dir.prepare(tmp_path, overrides={}).servers
 

@@ -30,7 +30,7 @@ from tests.waiting import WITHIN_S
         (OSError(errno.ENOENT, os.strerror(errno.ENOENT), "no/x"), "no/x: No such file or directory", USAGE),
         (OSError(errno.EACCES, os.strerror(errno.EACCES), "x"), "x: Permission denied", USAGE),
         (OSError(errno.ENOENT, os.strerror(errno.ENOENT)), "No such file or directory", REFUSED),
-        (MemoryError(), "there is no memory left", UNREACHABLE),
+        (MemoryError(), "out of memory", UNREACHABLE),
     ],
     ids=[
         "stopped", "its own", "the system's", "full disk", "read-only disk", "no such place", "no entry", "no name",

@@ -53,7 +53,7 @@ def test_a_room_is_explained_by_its_present_and_earlier_requests(cluster: Path) 
     assert about == "B01-C01 belongs to Física."
     assert newest.startswith("Física, Ingeniería, term 2025-2: confirmed\ntransaction  t2\nclassrooms   3: B01-C01")
     assert "(ana) gave them back: the roof leaks" in oldest
-    assert told(cluster, "B05-C01") == "B05-C01 is free, and nobody has had it yet.\n"
+    assert told(cluster, "B05-C01") == "B05-C01 is free and has never been allocated.\n"
 
 
 def test_a_room_is_found_by_the_name_that_it_had(cluster: Path) -> None:

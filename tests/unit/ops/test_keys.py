@@ -309,7 +309,7 @@ def test_who_cannot_be_reached_is_not_asked(cluster: Path) -> None:
     keys(cluster, "revoke", "faculty:1")
     said = aulario("request", "--dir", cluster, "--faculty", "1", "Sistemas", "1", "0")
     assert (said.exit_code, said.stdout) == (3, "")
-    assert "nothing was asked" in said.stderr
+    assert "the request was not sent" in said.stderr
 
 
 @pytest.mark.parametrize("verb", ["new", "allow", "revoke", "rotate"])

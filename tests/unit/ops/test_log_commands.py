@@ -161,7 +161,7 @@ def test_a_log_is_not_compared_with_itself(history: Path) -> None:
     (history / "again").symlink_to("server-a")
     for twin in (history / "server-a", history / "again", f"{history}/server-b/../server-a"):
         misused = aulario("audit", "check", history / "server-a", twin)
-        assert (misused.returncode, misused.stdout, "are one directory" in misused.stderr) == (2, "", True)
+        assert (misused.returncode, misused.stdout, "are the same directory" in misused.stderr) == (2, "", True)
 
 
 def test_directories_and_a_cluster_are_not_both_named(history: Path) -> None:
@@ -375,7 +375,7 @@ def test_what_is_no_result_is_named_by_its_line(history: Path, line: bytes) -> N
     file = history / "results.jsonl"
     file.write_bytes(b"\n" + line + b"\n")
     misused = aulario("audit", "check", "--dir", history, "--receipts", file)
-    why = "not UTF-8" if line == b"\xff\xfe" else "this is no result"
+    why = "not UTF-8" if line == b"\xff\xfe" else "not a result"
     assert (misused.returncode, f"line 2: {why}" in misused.stderr) == (2, True), misused.stderr
 
 
@@ -427,7 +427,7 @@ def test_an_audit_that_finds_a_damaged_log_names_those_that_are_sound(history: P
     damage(history / "server-a")
     told = aulario("audit", "check", "--dir", history)
     assert (told.returncode, told.stdout) == (4, "")
-    assert f"sound: {history / 'server-b'}" in told.stderr
+    assert f"intact: {history / 'server-b'}" in told.stderr
 
 
 def test_rebuild_sets_a_damaged_log_aside_and_begins_an_empty_one(history: Path) -> None:

@@ -103,15 +103,15 @@ def test_a_log_that_is_filled_anew_goes_on_where_the_other_one_ended(follower: F
     assert (follower.news(), follower.news()) == (BATCHES[3:], [])
     [told] = follower.told
     assert told == (
-        f"the log in {follower.directory} was replaced: going on in the new one after seq 9 once it is committed so "
-        "far (now up to seq 0)"
+        f"the log in {follower.directory} was replaced: continuing in the new one after seq 9 once it has caught "
+        "up (now at seq 0)"
     )
 
 
 def test_a_log_that_has_more_already_goes_on_at_once(follower: Follower) -> None:
     follower.replace(BATCHES)
     assert follower.soon() == BATCHES[3:]
-    assert follower.told == [f"the log in {follower.directory} was replaced: going on in the new one after seq 9"]
+    assert follower.told == [f"the log in {follower.directory} was replaced: continuing in the new one after seq 9"]
 
 
 def test_a_data_file_that_is_exchanged_within_its_directory_is_noticed(follower: Follower) -> None:
@@ -152,7 +152,7 @@ def test_another_history_is_not_gone_on_with(follower: Follower, first_other: in
     same = BATCHES[:first_other]
     others = chain(4, head_of(same[-1]), epoch=2) if same else chain(4, epoch=2)
     follower.replace([*same, *others])
-    with pytest.raises(Stopped, match="has another history than the one that was followed up to seq 9") as stopped:
+    with pytest.raises(Stopped, match="has a different history than the one followed up to seq 9") as stopped:
         follower.soon()
     assert stopped.value.exit_code == INTEGRITY
 
@@ -162,7 +162,7 @@ def test_a_history_that_was_exchanged_within_the_file_is_not_gone_on_with(follow
     make(other, chain(6, epoch=2), IDENTITY)
     with (follower.directory / "data.mdb").open("r+b") as data:
         data.write((other / "data.mdb").read_bytes())
-    with pytest.raises(Stopped, match="another history"):
+    with pytest.raises(Stopped, match="different history"):
         follower.news()
 
 
@@ -178,7 +178,7 @@ def test_a_log_that_is_gone_may_come_back_within_a_while(follower: Follower) -> 
     assert follower.news() == []
     gone, replaced, gone_again = follower.told
     assert gone == gone_again == (
-        f"the log in {follower.directory} is gone: waiting {GONE_MAX_S:g} s for another one in its place"
+        f"the log in {follower.directory} is gone: waiting {GONE_MAX_S:g} s for a replacement"
     )
     assert "was replaced" in replaced
 
@@ -199,5 +199,5 @@ def test_a_log_that_is_gone_for_good_ends_it(follower: Follower) -> None:
     shutil.rmtree(follower.directory)
     assert follower.soon() == []
     follower.now_s = GONE_MAX_S
-    with pytest.raises(LogMissing, match=f"is gone, and no other one came within {GONE_MAX_S:g} s"):
+    with pytest.raises(LogMissing, match=f"is gone, and was not replaced within {GONE_MAX_S:g} s"):
         follower.news()

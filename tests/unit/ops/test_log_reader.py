@@ -73,7 +73,7 @@ def test_a_log_that_is_replaced_is_followed_on(history: Path) -> None:
         code, out, told = ended(process)
     assert [line.split(",")[0] for line in (header, last, following)] == ["seq", "7", "8"]
     assert (code, out) == (TOLD_TO_END, "")
-    assert told.splitlines()[-1].startswith(f"the log in {own} was replaced: going on in the new one after seq 7")
+    assert told.splitlines()[-1].startswith(f"the log in {own} was replaced: continuing in the new one after seq 7")
 
 
 def test_following_ends_when_the_reader_of_stdout_has_gone(history: Path) -> None:

@@ -71,7 +71,7 @@ def test_a_log_without_signatures_is_not_proven(history: Path) -> None:
     code, told = verify(history)
     assert (code, told["findings"], told["signed_seq"], told["checkpoints"]) == (1, [], 0, 0)
     assert told["unsigned_events"] == told["head_seq"]
-    assert "only its chain of hashes was checked" in told["unproven"][0]
+    assert "only its hash chain was checked" in told["unproven"][0]
 
 
 def test_a_log_of_a_cluster_without_keys_is_whole_and_that_is_all(history: Path) -> None:
@@ -81,7 +81,7 @@ def test_a_log_of_a_cluster_without_keys_is_whole_and_that_is_all(history: Path)
     shutil.rmtree(history / "keys")
     code, told = verify(history)
     assert (code, told["findings"], told["unproven"]) == (0, [], [])
-    assert "only its chain of hashes was checked" in told["notes"][-1]
+    assert "only its hash chain was checked" in told["notes"][-1]
 
 
 def test_an_emptied_log_is_not_ok_where_anything_speaks_of_more(history: Path) -> None:
@@ -110,7 +110,7 @@ def test_a_forged_log_is_not_ok_where_what_would_convict_it_was_taken_away(histo
         (history / "aulario.toml").unlink()
     code, told = verify(history)
     assert (code, told["findings"]) == (1, [])
-    assert "are signed with no key that is known, the newest at seq" in told["unproven"][0]
+    assert "are signed with an unknown key, the newest at seq" in told["unproven"][0]
     assert any(str(allowed) in note for note in told["notes"]) == (gone == "every key"), "why is told"
 
 
@@ -186,7 +186,8 @@ def test_a_configuration_of_another_cluster_says_nothing_about_the_log(history: 
     code, told = verify(history)
     assert (code, told["findings"]) == (1, [])
     assert told["unproven"] == [
-        f"the configuration beside it proves nothing about the log: it is of cluster 'aulario', and the log of {own!r}"
+        "the configuration beside it proves nothing about the log: "
+        f"it is for cluster 'aulario', but the log is from {own!r}"
     ]
 
 
@@ -229,7 +230,7 @@ def test_a_directory_made_anew_must_catch_up(history: Path) -> None:
     assert verify(history)[0] == 0
     store(history / "server-a", batches[:2])
     code, told = verify(history)
-    assert (code, "made anew and has not caught up" in told["findings"][0]) == (4, True)
+    assert (code, "recreated and has not caught up" in told["findings"][0]) == (4, True)
 
 
 def test_its_own_checkpoints_may_not_be_missing_while_another_keeps_one(history: Path) -> None:
@@ -240,7 +241,7 @@ def test_its_own_checkpoints_may_not_be_missing_while_another_keeps_one(history:
     own_history(history)
     code, told = verify(history)
     assert (code, told["findings"], len(told["damaged"])) == (1, [], 1), "empty, as after a power cut"
-    assert "the server's own file of checkpoints holds none, though it had signed up to seq" in told["damaged"][0]
+    assert "the server's own checkpoint file is empty, though it had signed up to seq" in told["damaged"][0]
 
 
 def test_the_directory_of_the_other_server_is_told(history: Path) -> None:
@@ -259,7 +260,7 @@ def test_a_signature_of_an_unknown_key_is_reported_but_proves_nothing(history: P
     keep(history / "witness", sign(keys.signing_seed, one.checkpoint))
     code, told = verify(history)
     assert (code, told["findings"], told["checkpoints"]) == (1, [], 0)
-    assert "1 checkpoint is signed with no key that is known" in told["unproven"][0]
+    assert "1 checkpoint is signed with an unknown key" in told["unproven"][0]
 
     save_allowed(history / "elsewhere", keys.public)
     [public] = (history / "elsewhere" / "allowed").iterdir()
@@ -287,7 +288,7 @@ def test_damaged_evidence_is_no_evidence_and_is_told_as_such(history: Path, plac
     done = aulario("log", "verify", history / "server-a")
     assert done.returncode == 1
     assert done.stdout.startswith("NOT SHOWN: ")
-    assert done.stderr.startswith(f"Error: evidence of the log in {history}/server-a is damaged: ")
+    assert done.stderr.startswith(f"Error: a checkpoint file for the log in {history}/server-a is damaged: ")
     assert done.stderr.count("\n") == 1
     assert verify(history)[1]["findings"] == []
 
@@ -301,7 +302,7 @@ def test_a_public_key_file_that_is_none_is_wrong_usage_as_a_saved_checkpoint_is(
 
 def test_what_keepers_on_other_hosts_have_is_said_to_be_elsewhere(history: Path) -> None:
     shutil.rmtree(history / "server-b")
-    assert "what server b keeps is not on this host" in verify(history)[1]["notes"]
+    assert "the checkpoints kept by server b are not on this host" in verify(history)[1]["notes"]
 
 
 def test_a_saved_checkpoint_is_what_verify_takes(history: Path) -> None:
@@ -371,7 +372,7 @@ def test_a_saved_checkpoint_that_was_altered_is_forged(history: Path) -> None:
     code, told, said = against(history, saved)
     assert (code, told["findings"], len(told["forged"])) == (4, [], 1)
     assert told["unproven"] == told["notes"] == [], "it is not said besides to be signed with a key that is not known"
-    assert f"in {saved} is forged: the key that it names has not signed it" in told["forged"][0]
+    assert f"in {saved} is forged: its signature does not match its key" in told["forged"][0]
     assert said == f"Error: {told['forged'][0]}\n"
 
 
@@ -382,8 +383,8 @@ def test_a_saved_checkpoint_of_a_key_that_is_not_known_proves_nothing_and_says_s
     code, told, said = against(history, saved)
     assert (code, told["findings"], told["signed_seq"]) == (1, [], 0)
     assert said == (
-        f"Error: {saved} proves nothing about the log: it is signed with no known key of server a; if that was "
-        "rotated, name the one of then with --key\n"
+        f"Error: {saved} proves nothing about the log: it is not signed with a known key of server a; if the key "
+        "was rotated, pass the old one with --key\n"
     )
     assert aulario("log", "verify", history / "server-a", "--against", saved).stdout.startswith("NOT SHOWN: ")
 
@@ -394,7 +395,7 @@ def test_a_saved_checkpoint_of_another_cluster_proves_nothing(history: Path) -> 
     assert keys.signing_seed is not None
     other = sign(keys.signing_seed, one.checkpoint._replace(cluster_id="another"))
     code, told, said = against(history, save(history, other, key=keys.public.signing))
-    assert (code, told["findings"], "it is of cluster 'another'" in said) == (1, [], True)
+    assert (code, told["findings"], "it is for cluster 'another'" in said) == (1, [], True)
     of_known_key = save(history, signed_as(history, one.checkpoint._replace(cluster_id="another")))
     assert against(history, of_known_key)[0] == 4, "a key that is known says that the log is of another cluster"
 
@@ -411,7 +412,7 @@ def test_a_saved_checkpoint_beyond_the_log_of_another_server_proves_nothing(hist
     store(history / "server-a", batches[:2])
     code, told, said = against(history, saved)
     assert (code, told["findings"]) == (1, [])
-    assert said.endswith(f"it speaks of seq {batches[-1].last_seq}, and the log ends at seq {batches[1].last_seq}\n")
+    assert said.endswith(f"it is for seq {batches[-1].last_seq}, but the log ends at seq {batches[1].last_seq}\n")
 
 
 def test_of_several_saved_checkpoints_one_that_counts_is_enough(history: Path) -> None:

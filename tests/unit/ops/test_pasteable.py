@@ -39,7 +39,7 @@ def test_a_request_asks_again_for_the_same(text: str) -> None:
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_release_asks_again_for_the_same(text: str) -> None:
-    again = registrar._again(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
+    again = registrar._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
     params = registrar.release.make_context("release", words(again, "release")).params
     assert {
         "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "speaker": OPERATOR,
@@ -48,10 +48,10 @@ def test_a_release_asks_again_for_the_same(text: str) -> None:
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_closing_asks_again_for_the_same(text: str) -> None:
-    again = registrar._again(CloseRequest("t1", text), "--dir d", asking.OPERATOR)
+    again = registrar._retry_command(CloseRequest("t1", text), "--dir d", asking.OPERATOR)
     assert registrar.close.make_context("close", words(again, "term close")).params["name"] == text
 
 
 def test_what_looks_like_no_option_is_written_as_people_do() -> None:
-    again = registrar._again(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
+    again = registrar._retry_command(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
     assert again == "aulario release t1 --faculty 7 --reason 'it leaks' --dir d --as operator:ana"

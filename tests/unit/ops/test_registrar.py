@@ -223,7 +223,7 @@ def test_which_log_was_read_and_how_far_it_goes_is_said(own: Path) -> None:
         (("release", "t1", "--faculty", 1, "--reason", "x" * 201), "--reason must be 1 to 200 printable characters"),
         (("release", "", "--faculty", 1, "--reason", "x"), "TRANSACTION must be text of 1 to 200 characters"),
         (("release", "t" * 201, "--faculty", 1, "--reason", "x"), "TRANSACTION must be text of 1 to 200 characters"),
-        (("release", "t1", "--faculty", 1, "--reason", "x", "--as", "auditor:local"), "servers take requests from"),
+        (("release", "t1", "--faculty", 1, "--reason", "x", "--as", "auditor:local"), "accept requests only from"),
         (("term", "close", ""), "TERM must be text of 1 to 200 characters"),
         (("term", "close", "x" * 201), "TERM must be text of 1 to 200 characters"),
         (("term", "close", "2025-2", "--as", "somebody"), "is not a principal"),
@@ -268,7 +268,7 @@ def test_a_key_that_is_not_let_in_says_where_to_look() -> None:
 
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     request = ReleaseRequest("t3", 1, "it's over")
-    again = registrar._again(request, "--dir d", asking.OPERATOR)
+    again = registrar._retry_command(request, "--dir d", asking.OPERATOR)
     assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
     told = TOLD._replace(again=again)
@@ -350,7 +350,7 @@ def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypat
         return NoReply(1_500)
 
     monkeypatch.setattr(asking, "ask_servers", ask_servers)
-    asking._answer(config_in_force(cluster), RELEASE, asking.OPERATOR, OPEN)
+    asking._send(config_in_force(cluster), RELEASE, asking.OPERATOR, OPEN)
     assert held >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
@@ -384,8 +384,8 @@ def test_who_closes_the_term_of_the_configuration_is_told_so(tmp_path: Path) -> 
     [told] = json_lines(done.stdout)
     assert (done.returncode, told["tipo"], told["semester"]) == (0, "CER", own)
     assert done.stderr.splitlines()[-1] == (
-        f"note: {own} is the term of this configuration (term): "
-        "requests that name no term ask for this one, and are refused from now on"
+        f"note: {own} is the configured term: "
+        "requests that name no term default to it and will now be refused"
     )
     done = closed_by_a_server(tmp_path, f"{own}-other")
     assert (done.returncode, "note" in done.stderr) == (0, False), done.stderr

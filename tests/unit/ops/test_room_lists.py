@@ -141,10 +141,10 @@ def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) ->
     log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     one = opened(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
-    questions = "Is B Turing the room B, which is taken?", "Give term 2026-1 these 2 rooms?"
+    questions = "Was the allocated room B renamed to B Turing?", "Give term 2026-1 these 2 rooms?"
     assert one.stderr.startswith("".join(f"{question} [y/N]: " for question in questions))
     both = opened(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
-    question = "Do these 2 rooms, which are taken, only have other names now?"
+    question = "Were these 2 allocated rooms renamed as shown?"
     assert both.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
     assert both.stderr.endswith("Error: nothing was done\n")
 

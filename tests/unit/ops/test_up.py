@@ -150,7 +150,7 @@ def test_a_cluster_continues_from_its_directory(tmp_path: Path) -> None:
     assert (first["status"], first["aulas"], first["laboratorios"]) == ("ACCEPTED", ["101", "102"], ["103"])
     assert (second["aulas"], second["recibo"]["seq"]) == (first["aulas"], first["recibo"]["seq"])
     refused = aulario("up", "--dir", tmp_path, "--rooms", rooms)
-    assert (refused.returncode, "began with other rooms" in refused.stderr) == (1, True), refused.stderr
+    assert (refused.returncode, "was created with other rooms" in refused.stderr) == (1, True), refused.stderr
 
 
 def test_a_list_with_a_problem_starts_nothing(tmp_path: Path) -> None:
