@@ -24,8 +24,8 @@ def test_a_term_gets_the_rooms_of_a_list(running: RunningCluster, term: str, tmp
     assert aulario(*give).returncode == 2, "nobody can be asked"
     done = aulario(*give, "--yes")
     assert done.returncode == 0, done.stderr
-    assert f"term {term} is as asked" in done.stdout
-    assert "was so already" in aulario(*give, "--yes").stdout
+    assert f"term {term} was updated" in done.stdout
+    assert "needed no change" in aulario(*give, "--yes").stdout
     ask = ("request", "--dir", running.directory, "--faculty", 1, "--term", term)
     assert aulario(*ask, "Física", 1, 0).returncode == 0
     assert rooms(running, term) == {"25": "taken", "25+26": "taken", "26": "free", "31": "free"}

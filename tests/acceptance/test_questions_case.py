@@ -48,7 +48,7 @@ def test_a_slip_is_asked_about_or_noted(running: RunningCluster, term: str) -> N
 def test_rooms_are_shown_before_they_are_taken(running: RunningCluster, term: str) -> None:
     words = "request", "Física", 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
     unknown = at_terminal("", *words, "--review")
-    assert "has never asked for rooms: ask for its first ones without --review" in unknown.stderr
+    assert "has never asked for rooms: send its first request without --review" in unknown.stderr
     assert aulario(*words).returncode == 0
     left = at_terminal("n\n", *words, "--review", "--new")
     assert "classrooms   2: " in left.stderr

@@ -97,7 +97,7 @@ def test_a_backup_of_another_cluster_is_left_alone(backed_up: BackedUp, tmp_path
     assert aulario("restore", backed_up[0], "--dir", tmp_path / "other").returncode == 0
     result = aulario("backup", backed_up[0], "--dir", tmp_path / "other")
     assert result.returncode == 4
-    assert "has another history" in result.stderr
+    assert "holds a different history" in result.stderr
 
 
 def test_what_is_marked_complete_restores_though_later_backups_were_killed(

@@ -135,4 +135,4 @@ def test_the_log_is_compared_with_the_snapshots(directory: Path) -> None:
     log.close()
     verified = aulario("log", "verify", directory / "server-a", "-o", "json")
     assert verified.returncode == INTEGRITY
-    assert "is not what the log gives" in json.loads(verified.stdout)["snapshots"][0]
+    assert "does not match the log" in json.loads(verified.stdout)["snapshots"][0]

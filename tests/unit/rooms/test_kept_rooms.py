@@ -100,7 +100,7 @@ def test_the_checker_finds_a_room_that_others_were_given(driver: Driver) -> None
     reserved = events.Reserved(3, 1, 1, 1, 0, False, 1, 5_000, (place,), (), ())
     driver.commit(NAME, event_of(reserved, "faculty:3", "wrong"))
     assert [broken.sentence for broken in check_rooms(driver.batches)] == [
-        "room A2 is kept for others than transaction wrong of faculty 3"
+        "room A2 of transaction wrong of faculty 3 is kept for other faculties"
     ]
 
 
