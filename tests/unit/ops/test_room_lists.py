@@ -59,7 +59,7 @@ def test_the_sheet_that_is_no_list_is_named_with_the_others(tmp_path: Path) -> N
     assert aulario("room", "check", path, "--sheet", "Aulas").returncode == 0
     refused = aulario("room", "check", path, "--sheet", "Cursos").stderr
     error = "sheet Cursos: line 1 is not a recognized header: Curso,Color"
-    assert f"{error}; other sheets, for --sheet: Aulas; say what" in refused
+    assert f"{error}; other sheets, for --sheet: Aulas; name the" in refused
 
 
 def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:
