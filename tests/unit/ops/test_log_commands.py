@@ -137,10 +137,11 @@ def test_an_event_of_a_newer_version_ends_every_reader_with_one_sentence(history
 )
 def test_a_directory_without_a_log_is_wrong_usage(history: Path, command: tuple[str, str]) -> None:
     seq = (1,) if command == ("log", "show") else ()
-    for directory in (history, history / "witness"):
+    hint = f"; name one of its data directories: {history / 'server-a'}, {history / 'server-b'}"
+    for directory, more in ((history, hint), (history / "witness", "")):
         missing = aulario(*command, directory, *seq)
         assert (missing.returncode, missing.stdout) == (2, "")
-        assert f"there is no log in {directory}\n" in missing.stderr
+        assert f"there is no log in {directory}{more}\n" in missing.stderr
     assert aulario(*command, history / "nowhere", *seq).returncode == 2
 
 

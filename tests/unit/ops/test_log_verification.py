@@ -308,7 +308,7 @@ def test_what_keepers_on_other_hosts_have_is_said_to_be_elsewhere(history: Path)
 def test_a_saved_checkpoint_is_what_verify_takes(history: Path) -> None:
     batches = batches_of(history / "server-a")
     none = aulario("log", "checkpoint", history / "server-a")
-    assert (none.returncode, "has signed no checkpoint" in none.stderr) == (1, True)
+    assert (none.returncode, "has no checkpoint signed by server" in none.stderr) == (1, True)
     own_history(history, signed(history, batches[0]), signed(history, batches[-1]))
     printed = aulario("log", "checkpoint", history / "server-a")
     saved = history / "saved.json"

@@ -102,7 +102,9 @@ def test_a_term_without_requests_has_the_configured_rooms(history: Path) -> None
     shown = aulario("room", "list", "--dir", history, "--need", "mac", "-o", "csv", environ=environ)
     assert shown.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,'
     refused = aulario("room", "list", "--dir", history, "--term", "2031-2")
-    assert (refused.returncode, refused.stderr.splitlines()[-1]) == (2, "Error: there is no term 2031-2")
+    assert (refused.returncode, refused.stderr.splitlines()[-1]) == (
+        2, "Error: there is no term 2031-2; up to this point the log has: 2025-2"
+    )
 
 
 def opened(cluster: Path, term: str, rows: str, answers: bytes) -> subprocess.CompletedProcess[str]:
