@@ -108,7 +108,10 @@ def _add_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: S
     """Add the public keys. Allow-list problems become notes, unless the cluster runs without keys."""
     allowed: tuple[PublicKeys, ...] = ()
     if (backup := backup_containing(data)) is not None:
-        allowed = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
+        if not keys:
+            allowed = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
+        if allowed:
+            found.notes.append("the servers' public keys were taken from the backup itself; --key uses your own copies")
     elif config is not None:
         allow_list = AllowList(config.keys)
         allowed = allow_list.all()

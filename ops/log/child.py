@@ -28,7 +28,7 @@ TOLD_TO_END: Final = (signal.SIGINT, signal.SIGTERM)
 
 _ITEM, _ERROR, _END = range(3)
 _Item = TypeVar("_Item")
-_Result = TypeVar("_Found")
+_Result = TypeVar("_Result")
 
 
 class ChildEnded(Exception):

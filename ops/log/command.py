@@ -33,7 +33,7 @@ PORTION_EVENTS = 1_000
 
 _Event = TypeVar("_Event")
 _Convert: TypeAlias = Callable[[Exporter, Batch], Iterator[_Event]]
-_Chunk = TypeVar("_Portion")
+_Chunk = TypeVar("_Chunk")
 
 data_dir_argument = click.argument("data_dir", type=LOG_DIRECTORY)
 

@@ -75,10 +75,10 @@ class TimePoint(NamedTuple):
 LogPoint = SequencePoint | TimePoint
 
 
-class _LogPointType(click.ParamType):
+class _LogPointType(click.types.StringParamType):
     name = "SEQ|TIME"
 
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> LogPoint:
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         text = value.strip()
         if re.fullmatch(r"[0-9]{1,20}", text):
             return SequencePoint(int(text))

@@ -21,7 +21,7 @@ from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.directory import config_in_force, config_path
 from ops.cluster.this_machine import log_elsewhere
-from ops.log.backup_directory import LOG, backup_containing, is_backup
+from ops.log.backup_directory import LOG, backup_containing, check_marker, is_backup
 from ops.log.log_point import LogPoint
 from ops.terminal.exits import UNREACHABLE, Stopped
 from ops.terminal.time_zone import show_times_in
@@ -109,6 +109,7 @@ def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: L
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
     with opened(data_dir) as log:
+        check_marker(data_dir, log)
         end_seq = end_of_reading(log, held, at)
         with suppress(SnapshotUnusable):
             snapshot = SnapshotFiles(data_dir, ()).read(projection)

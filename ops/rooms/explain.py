@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import Any, NamedTuple
 
 import click
@@ -17,8 +18,8 @@ from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
 from ops.web.texts import texts_of
-from projections.rooms.campus import CLOSED, FREE, SHARED, Campus
-from projections.rooms.chronicle import CONFIRMED, HELD, Chronicle
+from projections.rooms.campus import CLOSED, Campus, Tenant
+from projections.rooms.chronicle import Chronicle
 from projections.rooms.fit import Fit
 from projections.rooms.hours import hour_texts, weeks_in
 from projections.rooms.reasons import Reason, reason_of
@@ -90,7 +91,8 @@ def _find(history: Chronicle, what: str) -> Explanations:
     if not stories and (room := _room(history, what)) is not None:
         tenures = Campus(history).history(room)
         stories = [story for one in reversed(tenures) if (story := requests.story(one.request)) is not None]
-        about = f"{printable(room)} {_state(history, room, stories)}.{_describe_reservation(history, room)}"
+        state = _state(history, room, was_allocated=bool(stories))
+        about = f"{printable(room)} {state}.{_describe_reservation(history, room)}"
     elif not stories:
         stories = [
             one for one in requests.search(program=what, limit=history.seq)
@@ -102,21 +104,34 @@ def _find(history: Chronicle, what: str) -> Explanations:
     return Explanations(explained, len(stories[SHOWN_MAX:]), about)
 
 
-def _state(history: Chronicle, room: str, stories: Sequence[Story]) -> str:
-    """Return a room's state as a predicate, such as "is free". `stories` are the room's requests, newest first."""
-    open_terms = [term.name for term in history.terms.values() if term.closed_seq is None]
-    states = {one.state for term in open_terms for one in Campus(history).rooms(term) if one.room.id == room}
-    if states == {CLOSED}:
-        return "is closed"
-    if not stories:
-        return "is free and has never been allocated"
-    if states == {FREE}:
-        return "is free"
-    if SHARED in states:
-        return f"is used by {_describe_occupants(history, open_terms, room)}"
-    verbs = {CONFIRMED: "belongs to", HELD: "is held for"}
-    verb = verbs.get(stories[0].result)
-    return f"{verb} {printable(stories[0].program)}" if verb else "is free"
+def _state(history: Chronicle, room: str, *, was_allocated: bool) -> str:
+    """Return a room's state in the open terms as a predicate, such as "is free"."""
+    campus, states = Campus(history), set[str]()
+    tenants: dict[Tenant, str] = {}
+    for term in history.terms.values():
+        if term.closed_seq is None and (position := term.position_of(room)) is not None:
+            singles = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
+            states |= {one.state for one in campus.rooms(term.name) if one.room.id in singles}
+            by_room = campus.tenants(term.name)
+            tenants |= {tenant: term.name for single in singles for tenant in by_room.get(single, ())}
+    if not tenants:
+        if states == {CLOSED}:
+            return "is closed"
+        return "is free" if was_allocated else "is free and has never been allocated"
+    is_shared, names_terms = any(tenant.hours for tenant in tenants), len(set(tenants.values())) > 1
+    descriptions = []
+    for tenant, term_name in islice(tenants.items(), SHOWN_MAX):
+        story = Requests(history).story(tenant.request)
+        assert story is not None, "a room is given by a request"
+        if is_shared:
+            when = when_in_words(story.hours, texts_of(LANGUAGE)) if story.hours else "all week"
+            description = f"{printable(story.called)} {when}"
+        else:
+            description = f"{'is held for' if tenant.waits else 'belongs to'} {printable(story.program)}"
+        descriptions.append(f"{description} in {printable(term_name)}" if names_terms else description)
+    if len(tenants) > SHOWN_MAX:
+        descriptions.append(f"{len(tenants) - SHOWN_MAX} more")
+    return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
 
 
 def _describe_reservation(history: Chronicle, room: str) -> str:
@@ -125,15 +140,6 @@ def _describe_reservation(history: Chronicle, room: str) -> str:
     kept_for = {str(faculty): None for one in catalogs for also in one.offered if also.id == room
                 for faculty in also.kept_for}  # fmt: skip
     return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
-
-
-def _describe_occupants(history: Chronicle, terms: Sequence[str], room: str) -> str:
-    """Describe the programs that share a room, with their meeting times."""
-    found = [tenant for term in terms for tenant in Campus(history).tenants(term).get(room, ())]
-    stories = [story for tenant in found[:SHOWN_MAX] if (story := Requests(history).story(tenant.request)) is not None]
-    say = texts_of(LANGUAGE)
-    occupants = [f"{printable(story.called)} {when_in_words(story.hours, say)}" for story in stories]
-    return "; ".join([*occupants, *([f"{len(found) - len(occupants)} more"] if len(found) > len(occupants) else [])])
 
 
 def _room(history: Chronicle, name: str) -> str | None:

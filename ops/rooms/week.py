@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from functools import update_wrapper
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +16,7 @@ from ops.log.reader import LOG_DIRECTORY, is_standalone_log
 from ops.rooms.calendar_file import calendar_file
 from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.exits import USAGE, Stopped
-from ops.terminal.options import DATE, NAME, ClusterOptions
+from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.chronicle import Chronicle
 from projections.rooms.hours import DAYS, clock
@@ -27,8 +28,20 @@ ICS: Final = "ics"
 COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group", "seats", "faculty", "weeks")
 
 
+def _optional_room(command: Command) -> Command:
+    """Add the argument ROOM, and let DATA_DIR be the only argument although it comes second."""
+
+    def run(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:
+        if room is not None and data_dir is None and is_standalone_log(Path(room)):
+            room, data_dir = None, LOG_DIRECTORY.convert(room, None, None)
+        return command(room=room, data_dir=data_dir, **options)
+
+    wrapped: Any = update_wrapper(run, command)
+    return click.argument("room", type=NAME, required=False)(wrapped)  # type: ignore[no-any-return]
+
+
 @click.command()
-@click.argument("room", type=NAME, required=False)
+@_optional_room
 @log_options
 @at_option
 @click.option("--building", type=NAME, help="Only the rooms of this building.")
@@ -66,8 +79,6 @@ def week(
         raise click.UsageError("--from and --to require -o ics")
     if output == ICS and (first is None or last is None or first > last):
         raise click.UsageError("a calendar file needs the term's first and last day: --from 2026-08-03 --to 2026-11-28")
-    if room is not None and cluster.data_dir is None and is_standalone_log(Path(room)):  # DATA_DIR without ROOM
-        room, cluster = None, cluster._replace(data_dir=LOG_DIRECTORY.convert(room, None, None))
 
     def read(history: Chronicle) -> tuple[Sequence[Mapping[str, Any]], str]:
         wanted = default_term(cluster, history.terms) if term is None else term

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Write
+from es.log.base import Identity, Write
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import Room, default_catalog
-from projections.rooms.commands import OpenTerm, Release
+from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Release
 from projections.rooms.fit import Fit
 from projections.rooms.hours import hours_of
 from projections.rooms.machine import Rooms
@@ -83,3 +83,26 @@ def test_an_unknown_name_is_wrong_usage(cluster: Path) -> None:
     shown = aulario("explain", "nothing", "--dir", cluster)
     assert (shown.returncode, shown.stdout) == (2, "")
     assert "no transaction, room or program is called 'nothing'" in shown.stderr
+
+
+def test_a_room_is_described_by_its_current_holders_whatever_its_name_or_term(tmp_path: Path) -> None:
+    def listed(name: str) -> tuple[Room, ...]:
+        singles = (Room(one, "classroom", "Campus", 40) for one in ("J1", "J2", name))
+        return (*singles, Room("J1+J2", "classroom", "Campus", 80, parts=("J1", "J2")))
+
+    driver = Driver(Rooms(default_catalog()))
+    driver.begin_epoch()
+    driver.do(OpenTerm("open", "2025-2", listed("A7"), "operator:ana"))
+    driver.allocate("t1", 1, 0, program_id=1, program="Algebra")
+    driver.allocate("t2", 1, 0, program_id=2, program="Biology")
+    driver.do(Correct("move", "2025-2", "operator:ana", "repair", (), (), (Change(1, "t2", "J2", "A7"),)))
+    driver.do(OpenTerm("rename", "2025-2", listed("Z7"), "operator:ana", (("A7", "Z7"),)))
+    driver.do(OpenTerm("summer", "2026-1", listed("A7"), "operator:ana"))
+    driver.allocate("t3", 1, 0, term="2026-1", program_id=3, program="Summer")
+    driver.do(CloseTerm("2026-1", "operator:ana"))
+    log = LmdbLog.create(tmp_path, Identity("test", "a", "a1"))
+    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.close()
+    assert [aulario("explain", room, tmp_path).stdout.partition("\n")[0] for room in ("J1", "J1+J2", "J2", "A7")] == [
+        "J1 belongs to Algebra.", "J1+J2 belongs to Algebra.", "J2 is free.", "A7 belongs to Biology.",
+    ]  # fmt: skip
