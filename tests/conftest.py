@@ -7,9 +7,12 @@ import signal
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
+
+from tests.scheduling import GroupScheduling, interleave
 
 # An example that takes long, to draw or to test, on a busy machine is no failure; one that fails prints how to run it
 # again.
@@ -35,23 +38,19 @@ if "TMPDIR" not in os.environ and MEMORY.is_dir():
     if found.f_bavail * found.f_frsize >= ENOUGH_BYTES and not found.f_flag & os.ST_NOEXEC:
         os.environ["TMPDIR"] = tempfile.tempdir = str(MEMORY)
 
-TAKE_LONG = tuple(
-    f"tests/{folder}/"
-    for folder in (
-        "acceptance", "crash", "links", "observability", "process", "security", "simulation", "unit/ops", "web",
-    )
-)
-
 
 def pytest_xdist_auto_num_workers() -> int:
     """Whoever tests a whole cluster waits for a third of the time."""
     return 1 + (os.cpu_count() or 1)
 
 
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> GroupScheduling | None:
+    return GroupScheduling(config, log) if config.getoption("dist") == "loadfile" else None
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Files that take long come first: workers that share them out end together."""
-    items.sort(key=lambda item: not item.nodeid.startswith(TAKE_LONG))
+    interleave(items)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from tests.process.running_cluster import RunningCluster, aulario
 
-CLUSTER = ("--faculties", 2)
 LIST = "Room,Type,Building,Seats\nA1,classroom,A,30\nA2,classroom,A,30\nB1,classroom,B,45\nB2,classroom,B,50\n"
 
 

@@ -7,8 +7,6 @@ from pathlib import Path
 
 from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
 
-CLUSTER = ("--faculties", 2)
-
 
 def rooms(running: RunningCluster, term: str, *options: object) -> dict[str, str]:
     """The states of a term's rooms."""

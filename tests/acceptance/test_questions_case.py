@@ -11,8 +11,6 @@ from pathlib import Path
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, environ, wait_for
 from tests.waiting import WITHIN_S
 
-CLUSTER = ("--faculties", 2)
-
 
 def at_terminal(answers: str, *words: object) -> subprocess.CompletedProcess[str]:
     """The finished command of somebody who typed `answers`."""
@@ -46,7 +44,8 @@ def test_a_slip_is_asked_about_or_noted(running: RunningCluster, term: str) -> N
 
 
 def test_rooms_are_shown_before_they_are_taken(running: RunningCluster, term: str) -> None:
-    words = "request", "Física", 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
+    program = "Astronomía"  # no other test on the shared cluster may use it
+    words = "request", program, 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
     unknown = at_terminal("", *words, "--review")
     assert "has never asked for rooms: send its first request without --review" in unknown.stderr
     assert aulario(*words).returncode == 0

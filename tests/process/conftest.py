@@ -1,5 +1,5 @@
 """What the tests with real processes share."""
 
-from tests.process.fixtures import clients, healed, journal, running, term
+from tests.process.fixtures import clients, healed, journal, pytest_runtest_teardown, running, term
 
-__all__ = ["clients", "healed", "journal", "running", "term"]
+__all__ = ["clients", "healed", "journal", "pytest_runtest_teardown", "running", "term"]

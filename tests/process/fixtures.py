@@ -1,11 +1,13 @@
 """Fixtures of every test that runs a whole cluster. One cluster serves a module; each test has a term of its own.
 
-A module says with `CLUSTER` how its cluster is started, and with `SETTINGS` in which environment.
+A module says with `CLUSTER` how its cluster is started, and with `SETTINGS` in which environment. The files in
+`tests.scheduling.SHARE_A_CLUSTER` use one cluster between them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 
@@ -13,9 +15,24 @@ from tests.process.running_cluster import RunningCluster, cluster
 from tests.process.verdict import Journal, check
 from tests.process.wire_client import Clients, new_id, wire_clients
 from tests.process.wire_keys import WireKeys
+from tests.scheduling import SHARED, group_of
 
 SLOW = ("--faculties", 2, "--profile", "slow")
 """Faculty 1 speaks async, faculty 2 lbb; no pause of a busy machine is taken for a death."""
+
+_open = ExitStack()
+_shared: list[RunningCluster] = []
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(nextitem: pytest.Item | None) -> Iterator[None]:
+    """Stop the shared cluster after its last file, because even an idle cluster uses processor time."""
+    try:
+        yield
+    finally:
+        if nextitem is None or group_of(nextitem.nodeid) != SHARED:
+            _shared.clear()
+            _open.close()
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +50,15 @@ def running(
     if request.config.getoption("--engine") and "--engine" not in options:
         options = (*options, "--engine")
     settings = getattr(request.module, "SETTINGS", None)
-    with cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings) as started:
+    with ExitStack() as own:
+        if group_of(request.node.nodeid) == SHARED:
+            assert not hasattr(request.module, "CLUSTER") and settings is None, "a shared cluster has default options"
+            if not _shared:
+                _shared.append(_open.enter_context(cluster(tmp_path_factory.mktemp("c") / "c", *options)))
+            (started,) = _shared
+            started.wait_ready()
+        else:
+            started = own.enter_context(cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings))
         yield started
         check(started, journal)
 

@@ -1,0 +1,58 @@
+"""The order of test files, and which of them run together on one worker."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import pytest
+from xdist.scheduler import LoadFileScheduling
+
+SHARE_A_CLUSTER = (
+    "tests/acceptance/test_corrections_case.py",
+    "tests/acceptance/test_lists_case.py",
+    "tests/acceptance/test_outage_cases.py",
+    "tests/acceptance/test_questions_case.py",
+    "tests/process/test_hostile_frames.py",
+    "tests/process/test_hostile_nodes.py",
+)
+"""Files that run on one cluster with the default options. Their tests use their own terms and stop none of its
+processes."""
+
+SHARED = "shared cluster"
+WAITING = ("tests/acceptance/", "tests/links/", "tests/observability/", "tests/process/", "tests/security/")
+COMPUTING = (
+    "tests/web/", "tests/simulation/", "tests/crash/", "tests/packaging/", "tests/property/", "tests/replay/",
+    "tests/unit/ops/",
+)  # fmt: skip
+"""Folders with long files, the longest first."""
+
+
+def group_of(nodeid: str) -> str:
+    """Return the name of the group of tests that one worker runs in a row: usually the file."""
+    file = nodeid.partition("::")[0]
+    return SHARED if file in SHARE_A_CLUSTER else file
+
+
+class GroupScheduling(LoadFileScheduling):
+    """Like `--dist loadfile`, but files that share a cluster go to the same worker."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        return group_of(nodeid)
+
+
+def interleave(items: list[pytest.Item]) -> None:
+    """Alternate files that wait for clusters with files that compute, so that no core is idle.
+
+    Short files come last, so that the workers finish together. The random order within a file is kept.
+    """
+    groups = list(dict.fromkeys(group_of(item.nodeid) for item in items))
+    waiting = [SHARED] * (SHARED in groups) + [group for group in groups if group.startswith(WAITING)]
+    computing = [group for folder in COMPUTING for group in groups if group.startswith(folder)]
+    positions = dict([*_spread(waiting), *_spread(computing)])
+    rank = {group: (positions.get(group, 1.0), index) for index, group in enumerate(groups)}
+    items.sort(key=lambda item: rank[group_of(item.nodeid)])
+
+
+def _spread(groups: list[str]) -> Iterable[tuple[str, float]]:
+    """Give the groups evenly spaced positions from 0 to less than 1."""
+    return ((group, index / len(groups)) for index, group in enumerate(groups))
