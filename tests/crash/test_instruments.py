@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
+import pytest
+
 from ops.lab.outcome import Outcome
 from tests.crash.crash_states import crash_states
 from tests.crash.damage import HARMS
@@ -18,6 +20,7 @@ from tests.links.failing_servers import failing_servers
 Proven = Callable[[Callable[[int, int], Outcome], int], Outcome]
 
 
+@pytest.mark.prove
 def test_power_cuts_lose_nothing_that_was_acknowledged(proven: Proven) -> None:
     """A log without metasync is convicted below, from its recorded calls: here that takes up to 150 cuts."""
     control = "no-sync"
@@ -50,6 +53,7 @@ def test_a_full_or_read_only_disk_stops_the_writer_and_loses_nothing(proven: Pro
     assert (outcome.details["full"], outcome.details["read only"]) == (2, 2)
 
 
+@pytest.mark.prove
 def test_a_server_whose_disk_fails_says_so_and_the_other_goes_on(proven: Proven) -> None:
     outcome = proven(failing_servers, 2)
     assert outcome.details["accepted"] > 0

@@ -26,6 +26,7 @@ def test_a_partition_is_measured_and_nothing_is_lost() -> None:
     assert told["promote_ms"] is not None
 
 
+@pytest.mark.prove
 def test_servers_are_restarted_in_turn_and_nothing_is_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     """Programs whose faculty is restarted wait for 13 s: that is left to the drill."""
     monkeypatch.setattr(rolling_restart, "ORDER", (Role.BACKUP, Role.WITNESS, Role.PRIMARY))

@@ -22,6 +22,7 @@ def _kept_clusters_go(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path_factory.mktemp("l")))
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize("name", ["primary-with-clients", "backup-to-primary", "loss-duplicates-jitter"])
 def test_what_clients_were_told_stands_whatever_the_links_do(name: str) -> None:
     series = run_series(TOPOLOGIES[name], 1, "slow", SEED, loopback=False)
@@ -32,6 +33,7 @@ def test_what_clients_were_told_stands_whatever_the_links_do(name: str) -> None:
     assert trial.verdict.results > 0
 
 
+@pytest.mark.prove
 def test_a_fault_that_is_not_what_it_says_is_found() -> None:
     """A control: the primary is cut off, and whoever expects nothing of it is told otherwise."""
     wrong = replace(TOPOLOGIES["primary-cut-off"], expected=Expected.UNDISTURBED)

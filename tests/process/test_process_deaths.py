@@ -233,6 +233,7 @@ def _converse(dealer: Dealer, requests: list[dict[str, Any]], journal: Journal) 
         assert journal.saw(request["faculty_id"], res)["status"] == "ACCEPTED"
 
 
+@pytest.mark.prove
 def test_any_one_process_killed_in_turn_leaves_every_program_with_one_result(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:

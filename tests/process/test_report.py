@@ -53,6 +53,7 @@ def percentile_ms(durations_us: list[int], percent: int) -> Decimal:
     raise AssertionError("nothing was measured")
 
 
+@pytest.mark.prove
 def test_every_leg_of_every_request_was_measured_and_told_exactly(run: Path) -> None:
     requests = rows(run / "requests.csv")
     legs = {
@@ -79,6 +80,7 @@ def test_every_leg_of_every_request_was_measured_and_told_exactly(run: Path) -> 
                 assert Decimal(summary[f"p{percent}_ms"]) == percentile_ms(durations, percent)
 
 
+@pytest.mark.prove
 def test_legs_lie_within_one_another(run: Path) -> None:
     for row in of_table3(run):
         took = {name: int(value) for name, value in row.items() if name.endswith("_us") and value}
@@ -87,6 +89,7 @@ def test_legs_lie_within_one_another(run: Path) -> None:
         assert took["faculty_sol_res_us"] <= took["faculty_us"] <= took["program_us"]
 
 
+@pytest.mark.prove
 def test_table3_counts_what_each_program_was_told(run: Path) -> None:
     figures = told(run)
     statuses = Counter(row["term"] for row in of_table3(run) if row["told"] == "ACCEPTED")
@@ -99,6 +102,7 @@ def test_table3_counts_what_each_program_was_told(run: Path) -> None:
     assert {"server-a", "server-b", "witness", "faculty-1"} <= {one["process"] for one in figures["usage"]}
 
 
+@pytest.mark.prove
 def test_the_kill_the_stress_and_every_case_are_told(run: Path) -> None:
     figures = told(run)
     assert [case["name"] for case in figures["cases"]] == [f"CP{number}" for number in range(1, 12)]
@@ -111,6 +115,7 @@ def test_the_kill_the_stress_and_every_case_are_told(run: Path) -> None:
     assert all(step["answered"] == step["requests"] >= step["in_flight"] for step in figures["steps"])
 
 
+@pytest.mark.prove
 def test_a_finished_run_is_told_again_without_changing(run: Path) -> None:
     before, timings = told(run), (run / "timings.json").read_text()
     again = aulario("report", run, "--language", "es", "-o", "json")
@@ -121,6 +126,7 @@ def test_a_finished_run_is_told_again_without_changing(run: Path) -> None:
     assert aulario("report", run, "--run").returncode == 1, "a run is never overwritten"
 
 
+@pytest.mark.prove
 def test_any_cluster_directory_is_told_from_what_its_processes_kept(run: Path) -> None:
     done = aulario("report", run / "cluster", "-o", "csv")
     assert done.returncode == 0, done.stderr

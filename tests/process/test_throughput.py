@@ -11,6 +11,7 @@ import pytest
 from tests.process.running_cluster import WITHIN_S, environ
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize("way", ["server", "faculties"])
 def test_transactions_are_carried_out_and_counted(way: str) -> None:
     words = ("--through", way, "--in-flight", "5", "--seconds", "0.2", "--runs", "1", "-o", "json")

@@ -26,6 +26,7 @@ class Proof(NamedTuple):
 
 
 PROOFS: Final = {
+    "long_tests": Proof("python -m tests.prove.long_tests --count", 1),
     "power_cuts": Proof("python -m tests.crash.power_cuts --count", 200),
     "crash_states": Proof("python -m tests.crash.crash_states --count", 100_000),
     "damaged_files": Proof("python -m tests.crash.damaged_files --count", 1_000),

@@ -29,6 +29,7 @@ def test_what_the_engine_forgets_is_put_back(seed: int) -> None:
     assert run_forgetful(seed).load.commands > 0
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize(
     ("schedule", "seed", "owner", "name", "instead"),
     [

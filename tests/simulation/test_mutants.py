@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
+from inspect import isfunction
+from pathlib import Path
 
 import pytest
 
@@ -34,12 +37,14 @@ def visit(where: Schedule | str) -> None:
         run_schedule(where)
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_mutant_is_found(name: str) -> None:
     with applied(MUTANTS[name]), pytest.raises((Violation, AssertionError, KeyError)):
         visit(FOUND_AT[name])
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize("where", sorted(set(FOUND_AT.values()), key=str), ids=str)
 def test_without_a_mutant_nothing_is_found_there(where: Schedule | str) -> None:
     visit(where)
@@ -52,6 +57,7 @@ def test_the_table_of_mutants_is_whole() -> None:
     assert set(MUTANTS) >= RULES_BROKEN
 
 
+@pytest.mark.prove
 def test_each_directed_schedule_finds_the_mutant_it_is_named_after() -> None:
     for name, script in DIRECTED.items():
         with applied(MUTANTS[name]), pytest.raises(Violation):
@@ -69,6 +75,22 @@ def test_a_mutant_is_gone_after_its_run(name: str) -> None:
     assert methods() == before
 
 
+def test_mutants_use_only_private_attributes_that_exist() -> None:
+    """Notice a renamed attribute without running the mutants, which only `make prove` does."""
+    root = Path(__file__).parents[2]
+    folders = ("es", "projections", "nodes")
+    paths = [path.relative_to(root) for folder in folders for path in (root / folder).rglob("*.py")]
+    source = "".join((root / path).read_text(encoding="utf-8") for path in paths if "mutant" not in str(path))
+    existing = set(re.findall(r"\b_\w+", source))
+    for name, mutant in MUTANTS.items():
+        for _, _, replacement in mutant.changes:
+            function = replacement.fget if isinstance(replacement, property) else replacement
+            if isfunction(function):
+                used = {one for one in function.__code__.co_names if re.match("_[a-z]", one)}
+                assert used - function.__globals__.keys() - existing == set(), name
+
+
+@pytest.mark.prove
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
     heard: list[int] = []
@@ -81,6 +103,7 @@ def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
     assert (found.seeded.invariant, heard, found.survives) == ("I4", [1], False)
 
 
+@pytest.mark.prove
 def test_a_search_stops_where_it_has_found_a_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
     first_seeds: list[int] = []
 
@@ -94,6 +117,7 @@ def test_a_search_stops_where_it_has_found_a_mutant(monkeypatch: pytest.MonkeyPa
     assert first_seeds == [0]
 
 
+@pytest.mark.prove
 def test_a_search_tells_directed_schedules_from_seeds() -> None:
     with open_pool(1) as pool:
         (found,) = search(pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None)

@@ -15,7 +15,9 @@ SEEDS_PER_LOAD = 20
 CHUNK = 10
 
 
-@pytest.mark.parametrize("first", range(0, SEEDS_PER_LOAD, CHUNK))
+@pytest.mark.parametrize(
+    "first", [0, *(pytest.param(first, marks=pytest.mark.prove) for first in range(CHUNK, SEEDS_PER_LOAD, CHUNK))]
+)
 @pytest.mark.parametrize("load", LOADS)
 def test_every_invariant_holds_in_every_schedule(load: str, first: int) -> None:
     tally = run_schedules([Schedule(load, seed) for seed in range(first, first + CHUNK)])

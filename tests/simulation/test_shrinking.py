@@ -30,7 +30,7 @@ def shrunk_once(mutant: str) -> Shrunk:
     return shrink(failing(mutant), mutant, runs_max=100)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS)
+@pytest.mark.parametrize("mutant", [pytest.param(MUTANTS[0], marks=pytest.mark.prove), MUTANTS[1]])
 def test_fewer_faults_break_the_same_invariant(mutant: str) -> None:
     shrunk = shrunk_once(mutant)
     before, after = shrunk.before, shrunk.after
@@ -43,6 +43,7 @@ def test_fewer_faults_break_the_same_invariant(mutant: str) -> None:
     assert watch(after.schedule, mutant) == after
 
 
+@pytest.mark.prove
 def test_the_command_that_is_printed_shows_it_again() -> None:
     mutant = FEW_TOGETHER
     after = shrunk_once(mutant).after

@@ -143,6 +143,7 @@ def found_by_one() -> dict[str, Any]:
     return outcome(sim(*MORE_THAN_A_TASK))
 
 
+@pytest.mark.prove
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 def test_whatever_way_python_starts_processes_several_find_what_one_does(
     method: str, found_by_one: dict[str, Any]

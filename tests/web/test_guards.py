@@ -98,6 +98,7 @@ def test_a_body_that_is_too_large_is_refused_in_a_sentence(visit: Visitor, body:
     assert (status, "Es demasiado grande" in text) == (413, True)
 
 
+@pytest.mark.prove
 def test_every_field_of_every_form_takes_bad_input_and_answers_on_a_page(visit: Visitor) -> None:
     """Whatever a browser has checked: here nothing but the server looks at it."""
     page = visit("/aulas")

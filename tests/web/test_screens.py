@@ -34,6 +34,12 @@ SCREENS: Final = {
     "nothing": "/nada",
 }
 SIGNED_OUT: Final = {"sign-in": "/entrar"}
+QUICK: Final = {
+    "es": ("rooms", "week", "table", "requests", "granted", "ask", "log", "system", "nothing", "sign-in"),
+    "en": ("rooms", "ask"),
+}
+"""The screens that `make test` checks in each language. `make prove` checks the others."""
+
 FIELDS: Final = re.compile(r"{\w+}")
 
 
@@ -69,8 +75,11 @@ def words(text: str) -> set[str]:
     return set(re.findall(r"[^\W\d_]{3,}", FIELDS.sub("", text).lower()))
 
 
-@pytest.mark.parametrize("language", ["es", "en"])
-@pytest.mark.parametrize(("name", "path"), [*SCREENS.items(), *SIGNED_OUT.items()])
+@pytest.mark.parametrize(("name", "path", "language"), [
+    pytest.param(name, path, language, marks=() if name in quick else pytest.mark.prove)
+    for name, path in {**SCREENS, **SIGNED_OUT}.items()
+    for language, quick in QUICK.items()
+])  # fmt: skip
 def test_a_screen_can_be_seen_and_used_by_everybody(
     visit: Visitor, numbers: Mapping[str, int], name: str, path: str, language: str
 ) -> None:

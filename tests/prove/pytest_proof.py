@@ -1,0 +1,46 @@
+"""Run a selection of tests as a proof."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import subprocess
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+import click
+
+from ops.cluster.running import interrupt_on_signals
+from ops.lab.outcome import Failure, Outcome, show
+from ops.terminal.exits import INTEGRITY
+
+VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
+
+
+def prove_with_pytest(
+    name: str, selection: Sequence[str], variables: Mapping[str, str], count: int, output: str
+) -> None:
+    """Run the selected tests `count` times and print the outcome. Exit with status 4 if any failed."""
+    interrupt_on_signals()
+    began_s = time.monotonic()
+    pytest = [*(f"{key}={value}" for key, value in variables.items()), "python", "-m", "pytest"]
+    runs, failures = 0, []
+    for _ in range(count):
+        done = subprocess.run(
+            [sys.executable, "-m", "pytest", *selection, "-q", "--tb=no", "-rpfE"], env={**os.environ, **variables},
+            cwd=Path(__file__).parents[2], stdout=subprocess.PIPE, text=True, check=False,
+        )  # fmt: skip
+        verdicts = [line for line in done.stdout.splitlines() if line.startswith(VERDICTS)]
+        failed = [line for line in verdicts if not line.startswith("PASSED ")]
+        runs += len(verdicts)
+        for line in failed:
+            test = line.partition(" ")[2].partition(" - ")[0]
+            failures.append(Failure(line, shlex.join([*pytest, "-m", "", test])))
+        if done.returncode and not failed:  # it crashed, or found no tests
+            failures.append(Failure(f"pytest exited with status {done.returncode}", shlex.join([*pytest, *selection])))
+    show(Outcome(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
+    if failures:
+        raise click.exceptions.Exit(INTEGRITY)

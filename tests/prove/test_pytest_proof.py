@@ -1,0 +1,36 @@
+"""A proof made of tests fails if a test fails or if none is run."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+
+import click
+import pytest
+
+from ops.terminal.exits import INTEGRITY
+from tests.prove import pytest_proof
+
+TESTS = """import pytest
+@pytest.mark.parametrize("name", ["good", "a bad one"])
+def test_it(name): assert name == "good"
+"""
+
+
+@pytest.mark.parametrize(
+    ("keyword", "runs", "repeats"), [("test_it", 2, "::test_it[a bad one]"), ("absent", 0, "absent")]
+)
+def test_a_failure_names_the_command_that_repeats_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keyword: str, runs: int,
+    repeats: str,
+) -> None:  # fmt: skip
+    monkeypatch.setattr(pytest_proof, "interrupt_on_signals", lambda: None)
+    (tmp_path / "test_sample.py").write_text(TESTS)
+    variables = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    with pytest.raises(click.exceptions.Exit) as ended:
+        pytest_proof.prove_with_pytest("sample", (str(tmp_path), "-k", keyword), variables, 1, "json")
+    outcome = json.loads(capsys.readouterr().out)
+    (failure,) = outcome["failures"]
+    assert (ended.value.exit_code, outcome["runs"]) == (INTEGRITY, runs)
+    assert shlex.split(failure["replay"])[-1].endswith(repeats)
