@@ -22,6 +22,7 @@ from nodes.replication.checkpoints.files import (
 )
 from nodes.replication.checkpoints.writer import APPENDED_MAX, CheckpointWriter
 from tests.unit.nodes.signers import give_keys, signed
+from tests.waiting import WITHIN_S
 
 
 @pytest.fixture
@@ -113,12 +114,12 @@ def test_a_writer_whose_disk_hangs_drops_what_is_too_much(
 
     def hang(*_: object, **__: object) -> None:
         hanging.set()
-        assert going_on.wait(20)
+        assert going_on.wait(WITHIN_S)
 
     monkeypatch.setattr(checkpoint_files, "replace", hang)
     writer, one = CheckpointWriter(tmp_path), signed(keys, "a", 1)
     writer.keep("a", [one])
-    assert hanging.wait(20)
+    assert hanging.wait(WITHIN_S)
     for _ in range(APPENDED_MAX + 3):
         writer.append(one)
     assert writer.failures == 3

@@ -20,6 +20,7 @@ from nodes.keys import principals
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
+from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[3]
 
@@ -154,7 +155,7 @@ def test_a_child_dies_with_its_parent_however_that_ends() -> None:
     with parent:
         assert parent.stdout is not None
         child_pid = int(parent.stdout.readline())
-        assert parent.wait(10) == -signal.SIGKILL
+        assert parent.wait(WITHIN_S) == -signal.SIGKILL
     assert child_pid > 0
     with pytest.raises(BrokenPipeError):  # the only reader is gone, or goes while we fill the pipe
         _fill(held_write)

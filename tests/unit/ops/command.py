@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from ops.cli import VERBS, main
+from tests.waiting import WITHIN_S
 
 REPOSITORY = Path(__file__).parents[3]
 BOUND_BY_MODES = ("setpriv", "--bounding-set", "-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
@@ -33,7 +34,7 @@ def aulario(
     environ: Mapping[str, str] | None = None,
     cwd: Path = REPOSITORY,
     started_with: Sequence[str] = (),
-    within_s: float = 60.0,
+    within_s: float = WITHIN_S,
 ) -> subprocess.CompletedProcess[str]:
     """The finished command: returncode, stdout, stderr. It knows this checkout and no other configuration."""
     words = [*map(str, arguments)]
