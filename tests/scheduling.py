@@ -15,7 +15,7 @@ SHARE_A_CLUSTER = (
     "tests/process/test_hostile_frames.py",
     "tests/process/test_hostile_nodes.py",
 )
-"""Files that run on one cluster with the default options. Their tests use their own terms and stop none of its
+"""Files that run on one cluster with the default options. Their tests use their own terms and kill none of its
 processes."""
 
 SHARED = "shared cluster"

@@ -1,0 +1,31 @@
+"""The order of test files and their distribution among workers."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+from tests.conftest import pytest_xdist_make_scheduler
+from tests.scheduling import SHARE_A_CLUSTER, interleave
+
+
+def test_waiting_and_computing_files_alternate_and_short_ones_come_last() -> None:
+    first, second, *_ = SHARE_A_CLUSTER
+    short, waiting, web, simulation = "tests/unit/a.py", "tests/links/a.py", "tests/web/a.py", "tests/simulation/a.py"
+    items = [SimpleNamespace(nodeid=f"{file}::test") for file in (short, first, waiting, simulation, second, web)]
+    interleave(items)
+    assert [item.nodeid.removesuffix("::test") for item in items] == [first, second, web, waiting, simulation, short]
+
+
+def test_files_that_share_a_cluster_go_to_one_worker() -> None:
+    tests = [f"{file}::test_{number}" for file in (*SHARE_A_CLUSTER, "tests/web/a.py") for number in range(3)]
+    options = {"dist": "loadfile", "tx": ["2*popen"]}
+    config = Mock(getoption=options.get, getvalue=options.get, option=SimpleNamespace(loadscopereorder=False))
+    scheduler = pytest_xdist_make_scheduler(config, None)
+    workers = [Mock(shutting_down=False), Mock(shutting_down=False)]
+    for worker in workers:
+        scheduler.add_node(worker)
+        scheduler.add_node_collection(worker, tests)
+    scheduler.schedule()
+    sent = [[tests[index] for index in worker.send_runtest_some.call_args.args[0]] for worker in workers]
+    assert sent == [tests[:-3], tests[-3:]]
