@@ -24,7 +24,6 @@ from nodes.chat.wire import Follow, Hold, Lock, Login, Lookup, Publish, Register
 from nodes.config.cluster import http_address
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding
-from ops.cluster.observe import fetch_status
 from projections.chat.registry import CreateGroup, DestroyGroup
 from tests.process.running_chat import RunningChat, party, running_chat, until
 from tests.process.running_cluster import metrics
@@ -38,21 +37,35 @@ def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
         yield running
 
 
-def at_g(chat: RunningChat) -> tuple[int, int, int]:
+async def at_g(chat: RunningChat) -> tuple[int, int, int]:
     """How many topics and subscriptions there are at G, and how many publications there were."""
-    seen = metrics(chat.active()["http"])
+    seen = await asyncio.to_thread(lambda: metrics(chat.active()["http"]))  # the loop must keep renewing leases
     return int(seen["chat_groups"]), int(seen["chat_subscriptions"]), int(seen["chat_published_total"])
+
+
+async def nobody_subscribed(chat: RunningChat) -> None:
+    """Wait until the subscriptions of earlier tests have ended."""
+    async with asyncio.timeout(WITHIN_S):
+        while (await at_g(chat))[1]:
+            await asyncio.sleep(0.1)
+
+
+async def keep_lock(writer: Caller, group: str, number: int) -> None:
+    """Renew a lock until cancelled."""
+    while True:
+        await writer.ask(LOCKS, Hold(group, number), WITHIN_S)
+        await asyncio.sleep(0.2)
 
 
 async def changed(chat: RunningChat, doing: Awaitable[object]) -> tuple[int, int]:
     """How many subscriptions and publications an operation adds."""
-    _, subscriptions, published = at_g(chat)
+    _, subscriptions, published = await at_g(chat)
     await doing
-    _, subscriptions_then, published_then = at_g(chat)
+    _, subscriptions_then, published_then = await at_g(chat)
     return subscriptions_then - subscriptions, published_then - published
 
 
-async def refused(caller: Caller, service: str, request: Any, within_s: float = 2.0) -> str:
+async def refused(caller: Caller, service: str, request: Any, within_s: float = WITHIN_S) -> str:
     """The code with which a service refuses something."""
     with pytest.raises(Failed) as failed:
         await caller.ask(service, request, within_s)
@@ -65,7 +78,7 @@ def test_1_how_many_topics_are_there__ng(chat: RunningChat) -> None:
             for number in range(5):
                 await made.operator.ask(MANAGER, CreateGroup(f"topic {number}"))
             await made.operator.ask(MANAGER, DestroyGroup("topic 3"))
-            groups, _, _ = at_g(chat)
+            groups, _, _ = await at_g(chat)
             assert groups == len(await made.operator.groups())
 
     asyncio.run(scenario())
@@ -74,12 +87,12 @@ def test_1_how_many_topics_are_there__ng(chat: RunningChat) -> None:
 def test_2_how_many_subscriptions_at_most__ng_nu_plus_nc(chat: RunningChat) -> None:
     async def scenario() -> None:
         every = ["q2 one", "q2 two", "q2 three"]
-        await until(lambda: at_g(chat)[1] == 0, "the people of other tests are gone")
+        await nobody_subscribed(chat)
         async with party(chat, {"q2-ana": every, "q2-luis": every}, censors=["q2-eva"]) as made:
             for guest in made.users.values():
                 await guest.person.login()
             await made.censors["q2-eva"].person.follow(every[0])
-            assert at_g(chat)[1] == 3 * 2 + 1
+            assert (await at_g(chat))[1] == 3 * 2 + 1
             with pytest.raises(Failed, match="FOLLOWING"):
                 await made.censors["q2-eva"].person.follow(every[1])
             for guest in made.users.values():
@@ -96,10 +109,16 @@ def test_3_how_many_publish_at_the_same_time_at_most__nu_plus_na(chat: RunningCh
         async with party(chat, users | {"q3-rest": groups[3:]}, advertisers=["q3-a", "q3-b"]) as made:
             writers = [*(made.users[name].person.caller for name in users),
                        *(one.caller for one in made.advertisers.values())]  # fmt: skip
-            held = [await one.ask(LOCKS, Lock(group), WITHIN_S) for one, group in zip(writers, groups, strict=False)]
-            [service] = [one for one in chat.status()["parts"] if one["part"] in ("lock-a", "lock-b") and one["alive"]]
-            assert fetch_status(service["http"])["locks_held"] == 3 + 2
+            held, renewals = [], []
+            for one, group in zip(writers, groups, strict=False):
+                held.append(await one.ask(LOCKS, Lock(group), WITHIN_S))
+                renewals.append(asyncio.create_task(keep_lock(one, group, held[-1]["number"])))
+            service = await asyncio.to_thread(chat.lock_service)
+            assert (await asyncio.to_thread(chat.wait_alive, service["http"]))["locks_held"] == 3 + 2
             assert await refused(writers[0], LOCKS, Lock(groups[5]), 0.5), "each does one thing at a time"
+            for renewal in renewals:
+                renewal.cancel()
+            await asyncio.gather(*renewals, return_exceptions=True)
             for one, group, lock in zip(writers, groups, held, strict=False):
                 await one.ask(LOCKS, Unlock(group, lock["number"]))
 
@@ -134,7 +153,7 @@ def test_6_to_11_what_each_operation_is_at_g(chat: RunningChat) -> None:
     OP6 publishes."""
 
     async def scenario() -> None:
-        await until(lambda: at_g(chat)[1] == 0, "the people of other tests are gone")
+        await nobody_subscribed(chat)
         own = ["q6 one", "q6 two"]
         async with party(chat, {"q6-ana": own}, censors=["q6-eva"], advertisers=["q6-books"]) as made:
             ana, eva, books = made.users["q6-ana"].person, made.censors["q6-eva"].person, made.advertisers["q6-books"]
@@ -181,13 +200,14 @@ def test_12_where_a_filter_by_content_would_spare_most__all_messages_of_one_user
 
 def test_13_who_renews_the_lease_of_a_subscription__u_and_c(chat: RunningChat) -> None:
     async def scenario() -> None:
+        await nobody_subscribed(chat)
         async with party(chat, {"q13-ana": ["q13"], "q13-luis": ["q13"]}, ["q13-eva"], ["q13-books"]) as made:
             ana = made.users["q13-ana"]
             await ana.person.login()
             silent = made.users["q13-luis"].person.caller
             await silent.ask(MANAGER, Login())  # and never renews
             await until(lambda: ("GONE", "q13-luis") in ana.notices(), "a silent user is gone", WITHIN_S)
-            assert at_g(chat)[1] == 1, "who renews stays"
+            assert (await at_g(chat))[1] == 1, "who renews stays"
             assert await refused(made.advertisers["q13-books"].caller, MANAGER, Renew(0)) == "FORBIDDEN"
 
     asyncio.run(scenario())
@@ -202,7 +222,7 @@ def test_14_who_renews_the_lease_of_a_lock__u_and_a(chat: RunningChat) -> None:
                 await writer.ask(LOCKS, Unlock("q14", number))
                 assert await refused(writer, LOCKS, Hold("q14", number)) == "LOST"
             censor = made.censors["q14-eva"].person.caller
-            assert await refused(censor, LOCKS, Hold("q14", 1)) == "UNREACHABLE", "nobody lets him in there"
+            assert await refused(censor, LOCKS, Hold("q14", 1), 2.0) == "UNREACHABLE", "nobody lets him in there"
 
     asyncio.run(scenario())
 
@@ -214,7 +234,7 @@ def test_15_what_is_sa_by_the_cap_theorem__cp(chat: RunningChat) -> None:
         async with party(chat, {"q15-ana": ["q15"]}) as made:
             ana, storage = made.users["q15-ana"].person, Storage(made.operator)
             await ana.send("q15", "before")
-            stores = [chat.part(name)["pid"] for name in STORES]
+            stores = await asyncio.to_thread(chat.pids, STORES)
             for pid in stores[:3]:
                 chat.kill(pid, signal.SIGSTOP)
             await ana.send("q15", "two are enough")
@@ -245,7 +265,7 @@ def test_17_how_is_the_lock_service_replicated__cold_standby(chat: RunningChat) 
             writer = made.users["q17-ana"].person.caller
             before = (await writer.ask(LOCKS, Lock("q17"), WITHIN_S))["number"]
             assert chat.part("lock-b")["pid"] is None
-            killed = chat.part("lock-a")["pid"]
+            (killed,) = chat.pids(["lock-a"])
             chat.kill(killed)
             after = (await writer.ask(LOCKS, Lock("q17"), WITHIN_S))["number"]
             assert after > before

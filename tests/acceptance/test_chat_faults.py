@@ -15,6 +15,7 @@ from nodes.chat.principals import LOCKS, MANAGER
 from nodes.chat.storage import STORES
 from nodes.chat.wire import Lock, Login, Read, Renew
 from tests.process.running_chat import Party, RunningChat, party, running_chat, until
+from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
 
 
@@ -43,11 +44,13 @@ async def copy(made: Party, store: str, group: str) -> list[Record]:
 
 async def killed_and_back(chat: RunningChat, store: str, *, loses_its_directory: bool = False) -> None:
     """Kill a store; `up` starts it again."""
-    before = chat.part(store)
+    before = await asyncio.to_thread(wait_for, lambda: (one := chat.part(store))["pid"] and one, f"{store} answers")
     await asyncio.to_thread(chat.kill, before["pid"])
     if loses_its_directory:
         shutil.rmtree(before["data"])
-    await until(lambda: chat.part(store)["pid"] not in (None, before["pid"]), f"{store} is back")
+    await asyncio.to_thread(
+        wait_for, lambda: chat.part(store)["pid"] not in (None, before["pid"]), f"{store} is back"
+    )
 
 
 async def write_on(made: Party, name: str, group: str, until_over: asyncio.Event) -> list[str]:
@@ -103,7 +106,7 @@ def test_a_store_without_its_directory_is_filled_by_the_others(chat: RunningChat
 def test_frozen_stores_hold_up_a_message_and_not_its_lock(chat: RunningChat) -> None:
     async def scenario() -> None:
         async with party(chat, {"ana": ["frozen"]}) as made:
-            frozen = [chat.part(store)["pid"] for store in STORES[:4]]
+            frozen = await asyncio.to_thread(chat.pids, STORES[:4])
             for pid in frozen:
                 chat.kill(pid, signal.SIGSTOP)
             sending = asyncio.create_task(made.users["ana"].person.send("frozen", "late"))
@@ -127,7 +130,7 @@ def test_people_stay_when_the_manager_dies(chat: RunningChat) -> None:
             guests = made.users.values()
             await until(lambda: [len(guest.notices()) for guest in guests] == [3, 2, 1], "everybody is here")
             notices = {name: guest.notices() for name, guest in made.users.items()}
-            leader = chat.active()
+            leader = await asyncio.to_thread(chat.active)
             registry = await made.operator.groups()
             await asyncio.to_thread(chat.kill, leader["pid"])
             for guest in made.users.values():
@@ -170,7 +173,7 @@ def test_a_frozen_lock_service_is_replaced(chat: RunningChat) -> None:
     async def scenario() -> None:
         async with party(chat, {"ana": ["locked"]}) as made:
             writer = made.users["ana"].person.caller
-            running = next(name for name in ("lock-a", "lock-b") if chat.part(name)["alive"])
+            running = chat.lock_service()["part"]
             before = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]
             chat.kill(chat.part(running)["pid"], signal.SIGSTOP)
             after = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]

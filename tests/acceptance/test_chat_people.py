@@ -82,7 +82,7 @@ def test_a_message_that_was_perhaps_sent_is_sent_again_and_is_there_once(chat: R
             ana, luis = made.users["ana"], made.users["luis"]
             for one in (ana, luis):
                 await one.person.login()
-            frozen = [chat.part(store)["pid"] for store in STORES[:4]]
+            frozen = await asyncio.to_thread(chat.pids, STORES[:4])
             for pid in frozen:
                 chat.kill(pid, signal.SIGSTOP)
             with pytest.raises(NotKnown) as failed:
@@ -124,7 +124,7 @@ def test_a_frozen_program_says_how_many_messages_it_missed(chat: RunningChat) ->
                 await ana.person.send("frozen", "seen")
                 await line_with(luis, "seen")
                 luis.send_signal(signal.SIGSTOP)
-                await until(lambda: ("GONE", "luis") in ana.notices(), "luis is gone", 7.0)
+                await until(lambda: ("GONE", "luis") in ana.notices(), "luis is gone")
                 for number in range(12):
                     await ana.person.send("frozen", f"missed {number}")
                 luis.send_signal(signal.SIGCONT)
@@ -167,7 +167,8 @@ def test_nothing_is_missed_in_silence_when_the_manager_dies(chat: RunningChat) -
 
             writing = [asyncio.create_task(write(name)) for name in names]
             await until(lambda: len(sent) > 10, "messages")
-            await asyncio.to_thread(chat.kill, chat.active()["pid"])
+            leader = await asyncio.to_thread(chat.active)
+            await asyncio.to_thread(chat.kill, leader["pid"])
             before = len(sent)
             await until(lambda: len(sent) > before + 10, "messages of the next manager")
             for task in writing:
@@ -186,7 +187,7 @@ def test_a_new_binder_leaves_the_lock_service_alone(chat: RunningChat) -> None:
         async with party(chat, {"ana": ["binder"]}) as made:
             ana = made.users["ana"].person
             await ana.send("binder", "before")
-            running = next(name for name in ("lock-a", "lock-b") if chat.part(name)["alive"])
+            running = chat.lock_service()["part"]
             pid, binder = chat.part(running)["pid"], chat.part("binder")
             chat.kill(binder["pid"])
 
@@ -221,7 +222,7 @@ def test_numbers_rise_with_a_new_lock_service(chat: RunningChat, campus: Path) -
     async def scenario() -> None:
         async with party(chat, {"ana": ["numbered"]}) as made:
             await made.users["ana"].person.send("numbered", "before")
-            running = next(name for name in ("lock-a", "lock-b") if chat.part(name)["alive"])
+            running = chat.lock_service()["part"]
             chat.kill(chat.part(running)["pid"])
             async with asyncio.timeout(WITHIN_S):
                 while True:
@@ -250,9 +251,10 @@ def test_people_have_the_names_that_they_have_and_can_come_back(chat: RunningCha
     async def scenario() -> None:
         async with party(chat, {"ana": ["Avisos"]}) as made:
             await made.users["ana"].person.login()
-            assert f"/chat/{quote(name)}/#" in add()
-            assert aulario("chat", "person", "remove", name, "--dir", campus).returncode == 0
-            add()
+            assert f"/chat/{quote(name)}/#" in await asyncio.to_thread(add)
+            removed = await asyncio.to_thread(aulario, "chat", "person", "remove", name, "--dir", campus)
+            assert removed.returncode == 0
+            await asyncio.to_thread(add)
             person = second_screen(chat, made, name).person
             assert await person.login() == ["Avisos"]
             await person.send("Avisos", "hola")

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+import socket
+from dataclasses import replace
 from pathlib import Path
 
+from nodes.config.file import render
 from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
 
 
@@ -41,22 +44,27 @@ def test_a_list_of_wishes_that_is_sent_again_asks_for_nothing_twice(
     running: RunningCluster, term: str, tmp_path: Path
 ) -> None:
     path = tmp_path / "deseos.csv"
-    rows = [f"{number % 2 + 1};Programa {number % 7};1" for number in range(120)]
+    rows = [f"{number // 60 + 1};Programa {number % 7};1" for number in range(120)]
     path.write_text("\n".join(["Facultad;Programa;Aulas", *rows]))
-    command = ("request", "--file", path, "--dir", running.directory, "--term", term, "--yes", "-o", "json")
+    command = ("request", "--file", path, "--term", term, "--yes", "-o", "json")
 
     def taken() -> int:
         done = aulario("allocations", "--dir", running.directory, "--term", term, "-o", "json")
         return len(done.stdout.splitlines())
 
-    first = spawn(*command, stderr=tmp_path / "stderr")
-    wait_for(lambda: taken() >= 20, "some are allocated")
-    first.kill()
-    first.wait()
-    assert first.stdout is not None
-    first.stdout.close()
+    # The first run cannot reach faculty 2, so it cannot finish before it is killed, however fast the machine is.
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        config, broken = running.config, tmp_path / "aulario.toml"
+        unreachable = replace(config.faculty(2), endpoint=f"tcp://127.0.0.1:{closed.getsockname()[1]}")
+        broken.write_text(render(replace(config, faculties=(config.faculty(1), unreachable)), tmp_path))
+        with spawn(*command, "--config", broken, stderr=tmp_path / "stderr") as first:
+            try:
+                wait_for(lambda: taken() >= 20, "some are allocated")
+            finally:
+                first.kill()
     assert taken() < 120, "it was killed too late to say anything"
-    again = aulario(*command)
+    again = aulario(*command, "--dir", running.directory)
     assert again.returncode == 0, again.stderr
     results = [json.loads(line) for line in again.stdout.splitlines()]
     assert len({result["transaction_id"] for result in results}) == taken() == 120

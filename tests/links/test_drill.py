@@ -10,7 +10,7 @@ import pytest
 
 from ops.lab.drills import rolling_restart
 from ops.lab.drills.faults import Role
-from tests.process.running_cluster import aulario, spawn, wait_for
+from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
 
 PROMISES = ("lost", "duplicates", "unknown", "stale_results", "contradictions", "violations")
 
@@ -45,7 +45,7 @@ def test_a_drill_that_is_told_to_end_leaves_nothing(tmp_path: Path, number: sign
     with process:
         wait_for(lambda: list(temporary.glob("aulario-drill-*/run/processes.json")), "a cluster that is being started")
         process.send_signal(number)
-        assert process.wait(60) == 130, stderr.read_text()
+        assert process.wait(WITHIN_S) == 130, stderr.read_text()
     assert list(temporary.iterdir()) == []
 
 

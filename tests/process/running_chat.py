@@ -17,7 +17,7 @@ from nodes.keys.principals import Principal
 from ops.chat.founding import OPERATOR, add_person, new_config
 from ops.cluster.directory import config_path
 from projections.chat.registry import CreateGroup, Join
-from tests.process.running_cluster import WITHIN_S, RunningCluster
+from tests.process.running_cluster import WITHIN_S, RunningCluster, wait_for
 
 POLL_S = 0.01
 
@@ -37,6 +37,24 @@ class RunningChat(RunningCluster):
     def part(self, name: str) -> dict[str, Any]:
         """The status of one of its parts."""
         return next(part for part in self.status()["parts"] if part["part"] == name)
+
+    def pids(self, names: Sequence[str]) -> list[int]:
+        """Return the process ids of the named parts, waiting until all of them answer."""
+
+        def answering() -> list[int] | None:
+            pids = {part["part"]: part["pid"] for part in self.status()["parts"]}
+            return [pids[name] for name in names] if all(pids[name] for name in names) else None
+
+        return wait_for(answering, f"an answer from {', '.join(names)}")
+
+    def lock_service(self) -> dict[str, Any]:
+        """Return the status of the one running lock service, waiting until it answers."""
+
+        def answering() -> dict[str, Any] | None:
+            alive = [one for one in self.status()["parts"] if one["part"] in ("lock-a", "lock-b") and one["alive"]]
+            return alive[0] if len(alive) == 1 else None
+
+        return wait_for(answering, "one lock service")
 
 
 @contextmanager

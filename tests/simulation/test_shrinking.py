@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import shlex
 from functools import cache
 
@@ -27,7 +28,7 @@ def failing(mutant: str) -> Schedule:
 
 @cache
 def shrunk_once(mutant: str) -> Shrunk:
-    return shrink(failing(mutant), mutant, runs_max=100)
+    return shrink(failing(mutant), mutant, runs_max=100, seconds_max=math.inf)
 
 
 @pytest.mark.parametrize("mutant", [pytest.param(MUTANTS[0], marks=pytest.mark.prove), MUTANTS[1]])
@@ -55,7 +56,7 @@ def test_the_command_that_is_printed_shows_it_again() -> None:
 
 
 def test_no_run_is_made_beyond_the_bounds() -> None:
-    assert shrink(failing(FEW_TOGETHER), FEW_TOGETHER, runs_max=3).runs == 3
+    assert shrink(failing(FEW_TOGETHER), FEW_TOGETHER, runs_max=3, seconds_max=math.inf).runs == 3
     unchanged = shrink(failing(FEW_TOGETHER), FEW_TOGETHER, seconds_max=0.0)
     assert (unchanged.runs, unchanged.before) == (0, unchanged.after)
 

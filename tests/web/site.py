@@ -74,6 +74,7 @@ class Site:
     def signed_in(self) -> Any:
         """The cookies of who has followed such a link."""
         context = self.browser.new_context()
+        context.set_default_timeout(WITHIN_S * 1_000)
         page = context.new_page()
         page.goto(self.new_link())
         page.wait_for_url(lambda url: "/entrar" not in url)
@@ -101,6 +102,7 @@ class Visitor:
             viewport={"width": width, "height": WIDTHS[width]},
             storage_state=self._site.signed_in if signed_in else None, **options,
         )  # fmt: skip
+        context.set_default_timeout(WITHIN_S * 1_000)
         self._contexts.append(context)
         page = context.new_page()
         page.on("console", self._hear)
@@ -123,7 +125,7 @@ class Visitor:
                     page.screenshot(path=self._screenshots / f"{where}.png", full_page=True)
                 fits = "width => innerWidth === width && document.documentElement.scrollWidth <= width"
                 try:
-                    page.wait_for_function(fits, arg=width, timeout=30_000)  # a busy browser lays out a little later
+                    page.wait_for_function(fits, arg=width, timeout=WITHIN_S * 1_000)  # a busy browser is slow
                 except TimedOut:
                     pytest.fail(f"{where} is wider than its window")
                 if language == "es" and (width, theme) in SHOWN_TO_AXE:

@@ -10,6 +10,7 @@ from playwright.sync_api import Page, expect
 from python_calamine import CalamineWorkbook
 
 from nodes.rooms.lists.rooms import read_rooms
+from tests.process.running_cluster import wait_for
 from tests.unit.lists.files import workbook
 from tests.web.site import Site, Visitor
 
@@ -24,6 +25,18 @@ def hand_in(page: Page, term: str, text: str, tmp_path: Path) -> None:
     page.get_by_role("button", name="Ver cómo se entiende").click()
 
 
+def confirm_rooms(page: Page) -> None:
+    """Confirm the previewed list, and press again while the page says that the result is not known yet."""
+
+    def press() -> bool:
+        with page.expect_event("load"):
+            page.get_by_role("button", name="Dar estas aulas").click()
+        return not page.get_by_text("Aún no se sabe si se hizo").count()
+
+    page.wait_for_load_state()
+    wait_for(press, "an answer from the cluster")
+
+
 def test_a_term_gets_its_rooms_from_a_list(visit: Visitor, tmp_path: Path) -> None:
     page = visit("/periodos")
     hand_in(page, "2030-1", ROOMS, tmp_path)
@@ -31,7 +44,7 @@ def test_a_term_gets_its_rooms_from_a_list(visit: Visitor, tmp_path: Path) -> No
     expect(page.locator("main")).to_contain_text("se leyó como Windows-1252")
     expect(page.locator("main tbody tr")).to_have_text([re.compile("Norte.*40–60$"), re.compile("Sur.*24$")])
     visit.check_look(page, "room-list")
-    page.get_by_role("button", name="Dar estas aulas").click()
+    confirm_rooms(page)
     expect(page.locator("#plan a.room")).to_have_count(3)
     expect(page.locator("main")).not_to_contain_text("aulas de muestra")
     page.goto("/periodos")
@@ -45,7 +58,7 @@ def test_a_room_is_kept_for_the_faculty_that_the_list_names(visit: Visitor, tmp_
     hand_in(page, "2030-4", rows, tmp_path)
     expect(page.locator("main")).to_contain_text("Línea 3: reservada para Ingeniería")
     expect(page.locator("main")).to_contain_text("Línea 4: para cualquier facultad, porque ninguna se llama Rectorado")
-    page.get_by_role("button", name="Dar estas aulas").click()
+    confirm_rooms(page)
     page.locator("#plan a.lab").click()
     expect(page.locator("#detail dl")).to_contain_text("Reservada paraIngeniería")
     visit.check_look(page, "kept-room")
@@ -61,7 +74,7 @@ def test_sample_rooms_are_replaced_and_taken_ones_keep_their_programs(
     page = visit("/periodos")
     hand_in(page, "2030-3", ROOMS, tmp_path)
     expect(page.locator("main")).to_contain_text("reemplazan las aulas de muestra: una solicitud pierde las suyas")
-    page.get_by_role("button", name="Dar estas aulas").click()
+    confirm_rooms(page)
     expect(page.locator("#plan a.room")).to_have_count(3)
     page.goto("/solicitudes?programa=Historia")
     page.get_by_role("link", name="Historia").first.click()
@@ -72,7 +85,7 @@ def test_sample_rooms_are_replaced_and_taken_ones_keep_their_programs(
     expect(page.locator("fieldset")).to_contain_text("Un aula ocupada no está en la lista. ¿Solo cambió de nombre?")
     visit.check_look(page, "renamed-room")
     page.get_by_label("101 Turing es el aula 101").check()
-    page.get_by_role("button", name="Dar estas aulas").click()
+    confirm_rooms(page)
     expect(page.locator("#plan a.taken")).to_have_attribute("href", re.compile("101%20Turing"))
 
 
