@@ -28,6 +28,8 @@ from projections.rooms.requests import Story
 AT_ONCE: Final = 32
 PATIENCE_S: Final = 1.0
 """How long a page waits for the cluster's reply before it reports the result as pending and retries."""
+SETTLE_PATIENCE_S: Final = 5.0
+"""The same for administrative commands. Their pages do not retry by themselves, so they wait out a failover."""
 
 MOVE, SWAP, CLOSE, REOPEN = "mover", "cambiar", "cerrar", "reabrir"
 """The kinds of correction, as they appear in URLs."""
@@ -107,7 +109,7 @@ class Acts:
             reply = ask_servers(servers, request, within_us, context=sockets, security=security)
             return None if isinstance(reply, NoReply) else reply.answer
 
-        answer = await self._send_once((speaker, request.transaction_id), act, begun)
+        answer = await self._send_once((speaker, request.transaction_id), act, begun, SETTLE_PATIENCE_S)
         if answer is not None and answer.receipt is not None:
             await self._follower.reads(answer.receipt.seq)
         return answer
@@ -129,9 +131,9 @@ class Acts:
         return await self._send_once((faculty_id, type(request), request.transaction_id), act, begun)
 
     async def _send_once(
-        self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None]
+        self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None], wait_s: float = PATIENCE_S
     ) -> Found | None:
-        """Start a command unless it is already in flight, and wait up to PATIENCE_S for its reply."""
+        """Start a command unless it is already in flight, and wait up to `wait_s` for its reply."""
         if key not in self._in_flight:
             if len(self._in_flight) >= AT_ONCE:
                 return None
@@ -139,7 +141,7 @@ class Acts:
             self._in_flight[key] = self._start_thread(act)
             self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
         answer: asyncio.Future[Found] = self._in_flight[key]
-        await asyncio.wait([answer], timeout=PATIENCE_S)
+        await asyncio.wait([answer], timeout=wait_s)
         return answer.result() if answer.done() else None
 
     def _start_thread(self, act: Callable[[Context], Found]) -> asyncio.Future[Found]:
