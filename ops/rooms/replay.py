@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import click
 
+from es.codec import Batch
 from es.errors import LogDamaged
 from es.log.snapshot import state_digest
 from es.replication.events import APPLICATION as KERNEL
@@ -27,7 +28,7 @@ from projections.rooms.chronicle import Chronicle
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.replay import VerifiedReplay
 
-PROGRESS_EVENTS: Final = 10_000
+CHUNK_EVENTS: Final = 1_000
 
 
 class ReplayResult(NamedTuple):
@@ -105,21 +106,35 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
         since_seq = None if since is None else since.resolve(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise Stopped(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
-        replayed, reported_seq = VerifiedReplay(), 0
-        try:
-            for batch in batches_until(log, 1, end_seq):
-                if not replayed.history.terms and (application := batch.entries[0].application) not in (ROOMS, KERNEL):
-                    what = f"{source.data_dir} holds a log of the application {application!r}, not of rooms"
-                    raise Stopped(f"{what}; verify it with aulario audit check", USAGE)
-                if broken := replayed.apply(batch):
-                    where = f"the log in {source.data_dir} breaks a rule at seq {broken.seq}"
-                    raise Stopped(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
-                if batch.last_seq - reported_seq >= PROGRESS_EVENTS:
-                    reported_seq = batch.last_seq
-                    report(reported_seq, end_seq)
-                    yield reported_seq
-        except LogDamaged:
+        replayed = VerifiedReplay()
+        for batches in _in_chunks(batches_until(log, 1, end_seq)):
+            if not replayed.history.terms:
+                _refuse_other_application(source, batches)
+            if broken := replayed.apply(batches):
+                where = f"the log in {source.data_dir} breaks a rule at seq {broken.seq}"
+                raise Stopped(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
+            report(replayed.history.seq, end_seq)
             yield replayed.history.seq
-            raise
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
     return ReplayResult(replayed.history, state_digest(replayed.state), since_seq, uncommitted)
+
+
+def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
+    """Group batches into chunks of about CHUNK_EVENTS events. The batches before any damage are still yielded."""
+    chunk: list[Batch] = []
+    try:
+        for batch in batches:
+            chunk.append(batch)
+            if batch.last_seq - chunk[0].first_seq >= CHUNK_EVENTS:
+                yield chunk
+                chunk = []
+    except LogDamaged:
+        yield chunk
+        raise
+    yield chunk
+
+
+def _refuse_other_application(source: LogSource, batches: Iterable[Batch]) -> None:
+    if others := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
+        what = f"{source.data_dir} holds a log of the application {min(others)!r}, not of rooms"
+        raise Stopped(f"{what}; verify it with aulario audit check", USAGE)

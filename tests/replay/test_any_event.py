@@ -68,7 +68,7 @@ def test_a17_the_state_replayed_to_any_event_is_the_live_state_at_that_event(ste
         for seq, live in enumerate(states):
             replay = VerifiedReplay()
             with opened(data_dir) as log:
-                assert not any(replay.apply(batch) for batch in batches_until(log, 1, seq))
+                assert replay.apply(list(batches_until(log, 1, seq))) is None
             assert (replay.state.seq, state_digest(replay.state)) == (seq, live.digest)
             assert current_rooms(replay.history) == live.rooms
             assert current_rooms(read_committed(data_dir, Chronicle(), at=SequencePoint(seq))) == live.rooms

@@ -323,6 +323,15 @@ def test_a17_a_forged_event_with_valid_hashes_is_named(tmp_path, forged, rule):
     assert f"breaks a rule at seq {RELEASED_SEQ + 1}: {rule}: " in result.stderr
 
 
+def test_the_log_of_another_application_is_not_called_damaged(tmp_path):
+    driver = Driver(Rooms(default_catalog()))
+    driver.begin_epoch()
+    [first] = driver.batches
+    entry = first.entries[0]._make((0, "chat", "GroupCreated", 1, "operator:ana", "", ("Chess",)))
+    result = aulario("replay", store(tmp_path / "log", [first, encode_batch(1, 2, first.hash, first.ts_us, [entry])]))
+    assert (result.returncode, "application 'chat'" in result.stderr) == (2, True), result.stderr
+
+
 def test_events_after_the_commit_point_are_left_out_and_counted(tmp_path):
     data_dir = store(tmp_path / "log", timetable().batches, commit_seq=MOVED_SEQ)
     assert rooms("replay", data_dir) == MOVED
