@@ -132,7 +132,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     ),
     "repeated change done twice": Mutant(
         "A10", "a correction that is sent again is carried out again",
-        ((Inventory, "act", _forget_results), (Inventory, "_remember", _remember_newest)),
+        ((Inventory, "act", _forget_results), (Inventory, "_store_command", _remember_newest)),
     ),
     "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_ts),)),
     "deadlines not extended": Mutant(
