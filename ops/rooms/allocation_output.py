@@ -6,16 +6,19 @@ from collections.abc import Iterable, Sequence
 from operator import attrgetter
 from typing import Any, Final
 
+from ops.rooms.allocation_filter import AllocationFilter
 from ops.rooms.room_ranges import shortened
 from ops.terminal.output import TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
 from projections.rooms.allocation_history import AllocationChange
 from projections.rooms.allocations import Allocation
+from projections.rooms.chronicle import Chronicle
 from projections.rooms.hours import hours_in_short, hours_of
 
 FIELDS: Final = tuple(Allocation.__dataclass_fields__)
 CHANGE_FIELDS: Final = AllocationChange._fields[1:]
-OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", "corrected", "moved_from", "moved_to")
+CORRECTION_FIELDS: Final = ("corrected", "moved_from", "moved_to")
+OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", *CORRECTION_FIELDS)
 """Fields that are left out of a JSON object if they are empty."""
 TIME_FIELDS: Final = ("confirmed", "ended", "corrected", "changed", "opened", "closed")
 
@@ -32,11 +35,15 @@ _required_values: Final = attrgetter(*_REQUIRED_FIELDS)
 _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
-def print_allocations(allocations: Iterable[Allocation], output: str, *, with_endings: bool) -> None:
+def print_allocations(history: Chronicle, selected: AllocationFilter, output: str) -> None:
+    """Print the selected allocations. CSV and XLSX have CORRECTION_FIELDS only if the log has moved any room."""
+    allocations = selected.allocations(history)
     if output == TABLE:
-        _print_table(list(map(_allocation_row, allocations)), COLUMNS + ENDING_COLUMNS if with_endings else COLUMNS)
+        columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
+        _print_table(list(map(_allocation_row, allocations)), columns)
     else:
-        print_records(map(_fields, allocations), FIELDS, output)
+        fields = [name for name in FIELDS if history.moves or name not in CORRECTION_FIELDS]
+        print_records(map(_fields, allocations), fields, output)
 
 
 def print_changes(changes: Iterable[AllocationChange], output: str) -> None:

@@ -63,7 +63,7 @@ def allocations(cluster: ClusterOptions, at: LogPoint | None, selected: Allocati
         return history
 
     history = from_longest_log(cluster, Chronicle(), checked, at=at)
-    print_allocations(selected.allocations(history), output, with_endings=selected.include_ended)
+    print_allocations(history, selected, output)
 
 
 @click.command("list")

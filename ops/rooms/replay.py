@@ -79,7 +79,7 @@ def replay(
             click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
         click.echo(f"hash chain and rules verified; state digest {digest.hex()}", err=True)
         if since_seq is None:
-            print_allocations(selected.allocations(history), output, with_endings=selected.include_ended)
+            print_allocations(history, selected, output)
         else:
             start = f"after {position_text(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
             click.echo(f"changes {start}", err=True)
