@@ -190,7 +190,7 @@ def _start_web(cluster: RunningCluster, directory: Path) -> None:
             time.sleep(TURN_S)
         if is_in_journal():
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
-            _warn(f"`{link_command(directory.absolute())}` prints an address that signs in")
+            _warn(f"`{link_command(directory.absolute())}` prints a sign-in link")
         else:
             cluster.ready[WEB] = {"url": new_link(directory.absolute(), cluster.config)}
     except OSError as error:
@@ -278,7 +278,7 @@ def _print_ready(ready: dict[str, Any], directory: Path, output: str) -> None:
 
 def _print_term(term: Mapping[str, Any], directory: Path) -> None:
     own = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
-    click.echo(f"term: {term['name']}{f', with sample rooms; `{own}` brings yours' if term['sample_rooms'] else ''}")
+    click.echo(f"term: {term['name']}{f', with sample rooms; load yours with `{own}`' if term['sample_rooms'] else ''}")
 
 
 def _print_chat(chat: Mapping[str, Any]) -> None:
