@@ -1,7 +1,9 @@
-"""Where modules went: the path that each had, and the one it has now (es.old_paths). A module that is not named here
-went with its package. What is below `tests` or `grafana` now is there in a checkout only.
+"""Former paths of modules and former names of classes, which `es.old_paths` keeps importable.
 
-`ops.cluster` is not here: that name is taken by a package, which gives what the module gave.
+`MOVED` maps each old path directly to the current one; entries do not chain. A module that is not listed moved with
+its package. Targets below `tests` or `grafana` exist only in a checkout.
+
+`ops.cluster` is not listed: it is now a package, which exports the names of the former module.
 """
 
 from typing import Final
@@ -247,3 +249,6 @@ SPLIT: Final = {
     "nodes.server.process": ("nodes.replication.datadir", "nodes.replication.server"),
 }
 """Where the rest of an old module is, if what it held is in several now."""
+
+RENAMED: Final[dict[str, dict[str, str]]] = {}
+"""Renamed classes: for the module that defines them now, each old name and the current one."""

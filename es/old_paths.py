@@ -1,82 +1,105 @@
-"""Modules that moved are still imported, unpickled and run (`python -m`) by their old paths (es.moved_modules).
+"""Keep the old paths of modules and the old names of classes working for imports, pickles and `python -m`.
 
-Python asks this finder last, so a module that is found where it says costs nothing.
+The tables are in `es.moved_modules`.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
+
+from es.moved_modules import MOVED, RENAMED, SPLIT
 
 PACKAGES = ("es", "projections", "nodes", "ops")
 
 
 class OldPaths:
-    """Finds a module by the path it had."""
+    """Find a module by its former path. Python tries this finder last."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        """None if no module of ours had this name."""
         if name.partition(".")[0] not in PACKAGES:
             return None
-        moved_to = _moved_to(name)
+        package, _, own = name.rpartition(".")
+        moved_to = MOVED.get(name) or (f"{MOVED[package]}.{own}" if package in MOVED else None)
         if moved_to is None:
             return None
         new = PathFinder.find_spec(moved_to, import_module(moved_to.rpartition(".")[0]).__path__)
         if new is None:
             return None
-        loader: Any = _Moved(new)
+        loader: Any = _MovedModuleLoader(new)
         return ModuleSpec(name, loader, origin=new.origin, is_package=new.submodule_search_locations is not None)
 
 
-class _Moved:
-    """Loads a module for its old path: the module itself, not a second copy.
+class _MovedModuleLoader:
+    """Load a module for its old path without executing it a second time.
 
-    A module that was split gets one with the names of all its parts. A package's old path gets a package of its own:
-    the modules in it are looked for by their old paths, and everything else is the new package's.
+    The old path normally becomes an alias of the current module. A module that was split gets a namespace with the
+    names of all its parts. A package gets a proxy, so that its submodules are looked up by their old paths too.
     """
 
     def __init__(self, new: ModuleSpec) -> None:
         self._new = new
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """Python makes an empty one."""
+        """Let Python create an empty module."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """What then stands in `sys.modules` is what the import gives."""
-        from es.moved_modules import SPLIT
-
+        """Fill `module`, or replace it in `sys.modules`, from which the import takes its result."""
         if module.__name__ in SPLIT:
             for part in (*SPLIT[module.__name__], self._new.name):
-                vars(module).update(vars(import_module(part)))
+                vars(module).update(vars(_import_with_old_names(part)))
         elif self._new.submodule_search_locations is None:
-            sys.modules[module.__name__] = import_module(self._new.name)
+            sys.modules[module.__name__] = _import_with_old_names(self._new.name)
         else:
             vars(module)["__getattr__"] = lambda name: self._attribute(module.__name__, name)
 
     def get_code(self, name: str) -> CodeType | None:
-        """For `python -m`."""
+        """Return the current module's code, for `python -m`."""
         loader: Any = self._new.loader
         code: CodeType | None = loader.get_code(self._new.name)
         return code
 
     def _attribute(self, package: str, name: str) -> Any:
-        from es.moved_modules import MOVED
-
         old = f"{package}.{name}"
-        return import_module(old) if old in MOVED else getattr(import_module(self._new.name), name)
+        return import_module(old) if old in MOVED else getattr(_import_with_old_names(self._new.name), name)
 
 
-def _moved_to(name: str) -> str | None:
-    """The path of a module that had this one; a module that the table does not name went with its package."""
-    from es.moved_modules import MOVED  # only a process that uses an old path pays for the table
+def _import_with_old_names(name: str) -> ModuleType:
+    """Import a module, and bind in it the old names of the renamed classes that it imports."""
+    module = import_module(name)
+    for home, names in RENAMED.items():
+        for old, new in names.items():
+            if new in vars(module) and vars(module)[new] is getattr(sys.modules.get(home), new, None):
+                vars(module).setdefault(old, vars(module)[new])
+    return module
 
-    package, _, own = name.rpartition(".")
-    return MOVED.get(name) or (f"{MOVED[package]}.{own}" if package in MOVED else None)
+
+class OldNames:
+    """Find the modules that define renamed classes, so that loading them binds the old names too.
+
+    Python tries this finder first, because such a module may still be at its original path.
+    """
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        spec = PathFinder.find_spec(name, path) if name in RENAMED else None
+        if spec is not None and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = _OldNamesLoader(name, spec.loader.path)
+        return spec
+
+
+class _OldNamesLoader(SourceFileLoader):
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        for old, new in RENAMED[self.name].items():
+            if new in vars(module):  # another distribution may have a module with this path
+                vars(module).setdefault(old, vars(module)[new])
 
 
 def serve_old_paths() -> None:
-    """From now on, in this process."""
+    """Install both finders in this process."""
+    sys.meta_path.insert(0, OldNames())
     sys.meta_path.append(OldPaths())
