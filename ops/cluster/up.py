@@ -29,7 +29,8 @@ from ops.rooms.list_files import faculties_of, room_list_options
 from ops.terminal.exits import OutputLost, Stopped
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
-from ops.web.command import is_in_journal, link_command, new_link, page_url
+from ops.web.codes import link_command
+from ops.web.command import is_in_journal, new_link, page_url
 
 if TYPE_CHECKING:
     from ops.chat.standby import Standby

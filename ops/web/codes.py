@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from nodes.keys.key_file import give_to_owner_of, make_directory
+from ops.terminal.options import pasteable_command, pasteable_option
 
 VALID_S: Final = 600
 _LETTERS: Final = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
@@ -80,3 +81,8 @@ def _hash(letters: str) -> str:
 
 def _is_valid(status: os.stat_result) -> bool:
     return time.time() - status.st_mtime < VALID_S
+
+
+def link_command(directory: Path) -> str:
+    """Return the shell command that prints a sign-in link."""
+    return pasteable_command("web link", (), pasteable_option("--dir", directory))

@@ -13,8 +13,8 @@ from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import load_secret
 from ops.cluster.directory import config_in_force
 from ops.cluster.keys import named_principal
-from ops.terminal.options import configuration, directory_option, parent_option, pasteable_command, pasteable_option
-from ops.web.codes import new_code
+from ops.terminal.options import configuration, directory_option, parent_option
+from ops.web.codes import link_command, new_code
 
 PORT = 9680
 """Default web port. A cluster with a base port uses the second-to-last port of its range instead."""
@@ -36,11 +36,6 @@ def page_url(config: ClusterConfig) -> str:
 def new_link(directory: Path, config: ClusterConfig, alone: str = "") -> str:
     """Create and return a single-use sign-in link (see `new_code`). Raises OSError."""
     return f"{page_url(config)}/entrar#{new_code(directory, alone)}"
-
-
-def link_command(directory: Path) -> str:
-    """Return the shell command that prints a sign-in link."""
-    return pasteable_command("web link", (), pasteable_option("--dir", directory))
 
 
 def is_in_journal() -> bool:

@@ -1,0 +1,35 @@
+"""Structural rules of the source that import-linter cannot express."""
+
+from __future__ import annotations
+
+import ast
+from graphlib import TopologicalSorter
+from pathlib import Path
+
+import pytest
+
+from es.old_paths import PACKAGES
+
+ROOT = Path(__file__).parents[2]
+
+
+@pytest.fixture(scope="module")
+def modules() -> dict[str, ast.Module]:
+    return {
+        ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): ast.parse(path.read_bytes())
+        for package in PACKAGES
+        for path in (ROOT / package).rglob("*.py")
+    }
+
+
+def test_no_modules_import_each_other_in_a_cycle(modules) -> None:
+    """Imports inside functions and under `TYPE_CHECKING` count too."""
+    graph = TopologicalSorter()
+    for name, tree in modules.items():
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Import):
+                graph.add(name, *(alias.name for alias in node.names))
+            elif isinstance(node, ast.ImportFrom):
+                paths = [f"{node.module}.{alias.name}" for alias in node.names]
+                graph.add(name, *(path if path in modules else node.module for path in paths))
+    assert set(graph.static_order()) > {"es.codec", "ops.cli"}  # raises CycleError, which names the cycle
