@@ -111,6 +111,8 @@ MOVED: Final = {
     "ops.bench": "tests.bench.throughput",
     "ops.checkpoint_evidence": "ops.log.checkpoint_evidence",
     "ops.checkpoint_text": "ops.log.checkpoint_text",
+    "ops.cluster.prometheus.alerts": "ops.cluster.prometheus.rules",
+    "ops.cluster.prometheus.recording": "ops.cluster.prometheus.rules",
     "ops.cluster_dir": "ops.cluster.directory",
     "ops.config_commands": "ops.cluster.configuration",
     "ops.dashboards": "grafana.source",
@@ -159,8 +161,6 @@ MOVED: Final = {
     "ops.options": "ops.terminal.options",
     "ops.output": "ops.terminal.output",
     "ops.processes": "ops.cluster.processes",
-    "ops.cluster.prometheus.alerts": "ops.cluster.prometheus.rules",
-    "ops.cluster.prometheus.recording": "ops.cluster.prometheus.rules",
     "ops.prometheus": "ops.cluster.prometheus",
     "ops.prometheus.alerts": "ops.cluster.prometheus.rules",
     "ops.prometheus.command": "ops.cluster.prometheus.command",
@@ -247,8 +247,10 @@ SPLIT: Final = {
     "nodes.security.principals": ("nodes.keys.principals",),
     "nodes.security.roles": ("nodes.transport.roles", "nodes.rooms.principals"),
     "nodes.server.process": ("nodes.replication.datadir", "nodes.replication.server"),
+    "ops.rooms.use": ("ops.rooms.calendar_file",),
 }
 """Where the rest of an old module is, if what it held is in several now."""
 
-RENAMED: Final[dict[str, dict[str, str]]] = {}
+RENAMED: Final[dict[str, dict[str, str]]] = {
+}
 """Renamed classes: for the module that defines them now, each old name and the current one."""

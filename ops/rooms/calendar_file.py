@@ -4,20 +4,28 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, date, datetime, time, timedelta
-from typing import Final
+from typing import Any, Final
 
 from ops.terminal.output import printable
 from projections.rooms.chronicle import Chronicle
-from projections.rooms.hours import DAYS
+from projections.rooms.hours import DAYS, clock
 from projections.rooms.names import in_order
+from projections.rooms.use import Use
 from projections.rooms.week import Meeting
+from projections.rooms.weeks import week_texts
 
 LINE_BYTES_MAX: Final = 75
 _TIME: Final = "%Y%m%dT%H%M%S"
 _DAY: Final = timedelta(days=1)
 _SPECIAL: Final = re.compile(r"[\\;,]")
+
+ICS: Final = "ics"
+COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group", "seats", "faculty", "weeks")
+
+BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
+FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")
 
 
 def calendar_file(past: Chronicle, meetings: Iterable[Meeting], first: date, last: date) -> str:
@@ -96,3 +104,29 @@ def _folded(line: str) -> str:
             folded, size = f"{folded}\r\n ", 1 + char_bytes
         folded += char
     return folded
+
+
+def row_of(meeting: Meeting) -> Mapping[str, Any]:
+    """Return a meeting as a row with the keys in COLUMNS."""
+    is_all_week = meeting.day is None
+    return {
+        "day": None if meeting.day is None else DAYS[meeting.day],
+        "start": None if is_all_week else clock(meeting.start),
+        "end": None if is_all_week else clock(meeting.end),
+        "room": meeting.room.id, "building": meeting.room.building,
+        "program": meeting.program, "group": meeting.group or None, "seats": meeting.seats or None,
+        "faculty": meeting.faculty, "weeks": ", ".join(week_texts(meeting.weeks)) or None,
+    }  # fmt: skip
+
+
+def figures(use: Use) -> Sequence[float | None]:
+    """Return the values for the FIGURES columns, in hours per week and percent."""
+    filled = None if use.filled is None else _rounded(100 * use.filled)
+    hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))
+    return hours, used, _rounded(100 * use.share), filled, unknown
+
+
+def _rounded(value: float) -> float:
+    """Round to one decimal place, returning an int for whole numbers."""
+    tenths = round(value, 1)
+    return int(tenths) if tenths.is_integer() else tenths

@@ -10,6 +10,8 @@ from ops.terminal.output import in_a_row
 RANGE_MIN: Final = 3
 """The minimum number of consecutive rooms that is abbreviated to a range."""
 
+TO: Final = "\N{EN DASH}"
+
 
 def shortened(rooms: Sequence[str], to: str = "..") -> str | None:
     """Join room ids, abbreviating consecutively numbered rooms to `FIRST..LAST`. Return None if there are none."""

@@ -8,6 +8,7 @@ from typing import Any, Final
 import click
 
 from ops.log.longest import from_longest_log, log_options
+from ops.rooms.calendar_file import BUILDING, BY, FIGURES, ROOM, figures
 from ops.rooms.default_term import default_term, require_term, term_option
 from ops.rooms.when import hours_typed
 from ops.terminal.options import ClusterOptions
@@ -15,22 +16,7 @@ from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, pr
 from projections.rooms.chronicle import Chronicle
 from projections.rooms.use import Use, Uses
 
-BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
 OF_ROOM: Final = ("building", "kind", "seats")
-FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")
-
-
-def figures(use: Use) -> Sequence[float | None]:
-    """Return the values for the FIGURES columns, in hours per week and percent."""
-    filled = None if use.filled is None else _rounded(100 * use.filled)
-    hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))
-    return hours, used, _rounded(100 * use.share), filled, unknown
-
-
-def _rounded(value: float) -> float:
-    """Round to one decimal place, returning an int for whole numbers."""
-    tenths = round(value, 1)
-    return int(tenths) if tenths.is_integer() else tenths
 
 
 @click.command()

@@ -6,26 +6,21 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import update_wrapper
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import click
 
 from ops.log.log_point import LogPoint, at_option
 from ops.log.longest import from_longest_log, log_options
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
-from ops.rooms.calendar_file import calendar_file
+from ops.rooms.calendar_file import COLUMNS, ICS, calendar_file, row_of
 from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.chronicle import Chronicle
-from projections.rooms.hours import DAYS, clock
 from projections.rooms.names import spelling
 from projections.rooms.week import Meeting, week_of
-from projections.rooms.weeks import week_texts
-
-ICS: Final = "ics"
-COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group", "seats", "faculty", "weeks")
 
 
 def _optional_room(command: Command) -> Command:
@@ -119,16 +114,3 @@ def _resolve_name(what: str, typed: str | None, names: Iterable[str]) -> str | N
     if found is None:
         raise Stopped(f"there is no {what} {typed}", USAGE)
     return found
-
-
-def row_of(meeting: Meeting) -> Mapping[str, Any]:
-    """Return a meeting as a row with the keys in COLUMNS."""
-    is_all_week = meeting.day is None
-    return {
-        "day": None if meeting.day is None else DAYS[meeting.day],
-        "start": None if is_all_week else clock(meeting.start),
-        "end": None if is_all_week else clock(meeting.end),
-        "room": meeting.room.id, "building": meeting.room.building,
-        "program": meeting.program, "group": meeting.group or None, "seats": meeting.seats or None,
-        "faculty": meeting.faculty, "weeks": ", ".join(week_texts(meeting.weeks)) or None,
-    }  # fmt: skip

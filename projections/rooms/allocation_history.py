@@ -15,8 +15,7 @@ from projections.rooms.allocations import CLOSED, MOVED, RELEASED, Allocation
 from projections.rooms.chronicle import RESULTS, Chronicle
 from projections.rooms.chronicle_records import Move
 from projections.rooms.events import faculty_actor
-from projections.rooms.inventory import corrected
-from projections.rooms.policy import Selection
+from projections.rooms.policy import Selection, corrected
 from projections.rooms.term_rooms import TermRooms
 
 ADDED: Final = "added"

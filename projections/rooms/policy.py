@@ -7,10 +7,10 @@ a new name and number instead.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
-from projections.rooms.catalog import Catalog
+from projections.rooms.catalog import LAB, Catalog
 
 
 class Selection(NamedTuple):
@@ -92,3 +92,22 @@ BEST_FIT: Final = "best-fit/1"
 """The name of the policy for requests with requirements (`projections.rooms.best_fit`)."""
 
 POLICY_NAMES: Final[dict[int, str]] = {policy.number: policy.name for policy in POLICIES.values()} | {2: BEST_FIT}
+
+
+def corrected(catalog: Catalog, rooms: Selection, moved: Mapping[int, int | None]) -> Selection:
+    """Apply a correction's moves to the rooms of an allocation.
+
+    A classroom that replaces a lab becomes a mobile lab.
+    """
+    classrooms: list[int] = []
+    labs: list[int] = []
+    mobile: list[int] = []
+    for position in (*rooms.classrooms, *rooms.labs, *rooms.mobile):
+        to = moved.get(position, position)
+        if to is None:
+            continue
+        if position in rooms.classrooms:
+            classrooms.append(to)
+        else:
+            (labs if catalog.rooms[to].kind == LAB else mobile).append(to)
+    return Selection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile)))

@@ -6,8 +6,7 @@ from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from nodes.rooms.lists.wishes import Wish
-from projections.rooms.fit import ANY
+from projections.rooms.fit import ANY, Fit
 from projections.rooms.hours import Hours, do_meet
 from projections.rooms.identity import transaction_id_of
 from projections.rooms.inventory import Inventory
@@ -15,6 +14,21 @@ from projections.rooms.term import Taker, Term
 
 Group: TypeAlias = tuple[int, int | None, str]
 """A section, identified by faculty id, program id and section name."""
+
+
+class Wish(NamedTuple):
+    """A request read from an import file.
+
+    Its `transaction_id` is derived from the term and the row's content, so importing a file again is idempotent.
+    """
+
+    line: int
+    transaction_id: str
+    faculty_id: int
+    program: str
+    classrooms: int
+    labs: int
+    fit: Fit | None = None
 
 
 class Former(NamedTuple):

@@ -9,8 +9,7 @@ from typing import NamedTuple
 from uuid import UUID, uuid5
 
 from es.machine import Accepted, Answered, Decision
-from nodes.rooms.lists.former import Former, Group, former_by_wish, rooms_not_in_list
-from nodes.rooms.lists.wishes import Wish
+from nodes.rooms.lists.former import Former, Group, Wish, former_by_wish, rooms_not_in_list
 from projections.rooms.best_fit import index_of
 from projections.rooms.commands import ACCEPTED, Answer, Proposal, Release, Reserve, Result
 from projections.rooms.events import faculty_actor

@@ -10,11 +10,10 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from ops.rooms.hours_words import times_in_words, weeks_in_words
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
 from ops.web.rooms.follower import Follower
 from ops.web.rooms.plan import Plans
-from ops.web.rooms.request_pages import TO
 from ops.web.texts import Texts
 from projections.rooms.catalog import Room
 from projections.rooms.hours import DAYS, SLOT_MINUTES

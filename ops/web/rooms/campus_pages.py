@@ -17,7 +17,7 @@ from ops.rooms.reasons import in_words
 from ops.web.rooms.acts import corrections_of, operator_of
 from ops.web.rooms.exports import EXPORTS, file_of
 from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Building, Cell, Plan, Plans, Search, drawn, summary
+from ops.web.rooms.plan import Building, Cell, Plan, Plans, Search, address_of, asked_plan, drawn, summary
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -89,16 +89,6 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     ]  # fmt: skip
 
 
-def asked_plan(request: Request, plans: Plans) -> Plan:
-    """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
-    params, say = request.query_params, texts_in(request)
-    term = params.get("periodo", plans.usual)
-    try:
-        return plans.plan(term, hours=hours_typed(params.get("cuando", ""), say).hours)
-    except KeyError:
-        raise HTTPException(404, say("rooms.no_term", term=term)) from None
-
-
 def _matching_rooms(plan: Plan, buildings: Sequence[Building]) -> Plan:
     """Restrict the room map to the rooms that match the search's text and capacity."""
     return plan._replace(cells=[cell for building in buildings for cell in building.fitting])
@@ -130,11 +120,6 @@ def _table(
         for story in holders.get(cell.room.id) or (None,)
     ]  # fmt: skip
     return [say(key) for key in heads], rows
-
-
-def address_of(plan: Plan, plans: Plans) -> str:
-    """Return a query string prefix that selects the map's term, ready for more parameters."""
-    return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
 
 
 def _search_query(plan: Plan, plans: Plans, search: Search) -> str:

@@ -10,9 +10,8 @@ from starlette.datastructures import FormData
 from nodes.rooms.lists.columns import PASSED, Column
 from nodes.rooms.lists.remarks import ListInvalid, Remark
 from nodes.rooms.wire.schema import Res
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import Sending, rooms_now
-from ops.web.rooms.request_pages import TO
 from ops.web.texts import Texts
 from projections.rooms.commands import Result
 

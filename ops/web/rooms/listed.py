@@ -11,12 +11,12 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.lists.former import Wish
 from nodes.rooms.lists.trial import Trial
-from nodes.rooms.lists.wishes import Wish, WishList
+from nodes.rooms.lists.wishes import WishList
 from ops.log.child import Child, ChildEnded
 from ops.log.reader import furthest, logs_here, place_of, read_committed
-from ops.rooms.send_wishes import Sending
-from ops.rooms.wishes import rehearsed
+from ops.rooms.send_wishes import Sending, rehearsed
 from ops.terminal.exits import Stopped
 from ops.web.people import Person
 

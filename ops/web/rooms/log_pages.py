@@ -13,7 +13,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from ops.rooms.hours_words import hours_in_words
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
 from ops.web.rooms.exports import file_of
@@ -21,7 +21,6 @@ from ops.web.rooms.follower import Follower
 from ops.web.rooms.log_words import KINDS, what, who
 from ops.web.rooms.plan import Building, Plans, drawn
 from ops.web.rooms.proofs import Proofs
-from ops.web.rooms.request_pages import TO
 from ops.web.server import page, texts_in
 from ops.web.texts import Texts
 from projections.rooms.log_view import LogEvent

@@ -7,8 +7,11 @@ from collections.abc import Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
 from typing import Final, NamedTuple
+from urllib.parse import urlencode
 
 from markupsafe import Markup
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
 
 from es.names import plain
 from nodes.config.cluster import ClusterConfig
@@ -16,6 +19,8 @@ from nodes.rooms.catalog_file import configured_catalog
 from ops.rooms.hours_words import hours_in_words
 from ops.rooms.reasons import rooms_in_words
 from ops.web.rooms.follower import Follower
+from ops.web.rooms.typed_hours import hours_typed
+from ops.web.server import texts_in
 from ops.web.texts import LANGUAGES, Texts, texts_of
 from projections.rooms.campus import FREE, HELD, SHARED, TAKEN, RoomState
 from projections.rooms.catalog import CLASSROOM, LAB, Room
@@ -268,3 +273,18 @@ def _headline(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
     if shared := counts.get((SHARED, CLASSROOM), 0) + counts.get((SHARED, LAB), 0):
         sentences.append(say.html("rooms.shared", count=shared))
     return Markup(" ").join(sentences)
+
+
+def asked_plan(request: Request, plans: Plans) -> Plan:
+    """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
+    params, say = request.query_params, texts_in(request)
+    term = params.get("periodo", plans.usual)
+    try:
+        return plans.plan(term, hours=hours_typed(params.get("cuando", ""), say).hours)
+    except KeyError:
+        raise HTTPException(404, say("rooms.no_term", term=term)) from None
+
+
+def address_of(plan: Plan, plans: Plans) -> str:
+    """Return a query string prefix that selects the map's term, ready for more parameters."""
+    return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"

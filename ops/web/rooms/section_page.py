@@ -10,22 +10,20 @@ from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
-from nodes.rooms.lists.former import Former
+from nodes.rooms.lists.former import Former, Wish
 from nodes.rooms.lists.remarks import Remark, Remarks
 from nodes.rooms.lists.sections import LeftOut
 from nodes.rooms.lists.trial import Trial
 from nodes.rooms.lists.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
-from nodes.rooms.lists.wishes import Wish
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words, unbroken
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import rooms_now
 from ops.web.rooms import refusals
 from ops.web.rooms.follower import Follower
 from ops.web.rooms.list_words import told, why_halted
 from ops.web.rooms.listed import Listed, own_faculties
 from ops.web.rooms.plan import Plans
-from ops.web.rooms.request_pages import TO
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from ops.web.texts import Texts

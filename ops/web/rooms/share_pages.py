@@ -12,11 +12,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.use import BUILDING, FACULTY, ROOM, figures
-from ops.web.rooms.campus_pages import address_of, asked_plan
+from ops.rooms.calendar_file import BUILDING, FACULTY, ROOM, figures
 from ops.web.rooms.exports import EXPORTS, file_of
 from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import MOBILE, Plan, Plans
+from ops.web.rooms.plan import MOBILE, Plan, Plans, address_of, asked_plan
 from ops.web.rooms.typed_hours import Typed, hours_typed
 from ops.web.server import page, texts_in
 from ops.web.texts import Texts

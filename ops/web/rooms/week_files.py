@@ -10,12 +10,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.calendar_file import calendar_file
-from ops.rooms.week import ICS, row_of
-from ops.web.rooms.campus_pages import asked_plan
+from ops.rooms.calendar_file import ICS, calendar_file, row_of
 from ops.web.rooms.exports import EXPORTS, attached, file_of
 from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
+from ops.web.rooms.plan import Plans, asked_plan
 from ops.web.rooms.week_pages import ABOUT, BUILDING, PATH, PROGRAM, ROOM
 from ops.web.server import page, texts_in
 from projections.rooms.week import Meeting, week_of

@@ -14,12 +14,10 @@ from starlette.routing import BaseRoute, Route
 
 from es.names import plain
 from ops.rooms.hours_words import duration_in_words
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
-from ops.web.rooms.campus_pages import asked_plan
 from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Cell, Plan, Plans
-from ops.web.rooms.request_pages import TO
+from ops.web.rooms.plan import Cell, Plan, Plans, asked_plan
 from ops.web.rooms.week_grid import Column, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
 from ops.web.texts import Texts

@@ -20,14 +20,15 @@ from starlette.routing import BaseRoute, Route
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
+from nodes.rooms.lists.former import Wish
 from nodes.rooms.lists.remarks import ListInvalid
 from nodes.rooms.lists.trial import Trial
-from nodes.rooms.lists.wishes import Wish, read_wishes
+from nodes.rooms.lists.wishes import read_wishes
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from ops.rooms.changed_rows import former_of, give_back
 from ops.rooms.reasons import asked_in_words
-from ops.rooms.room_ranges import shortened
+from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import Sender, Sending, rooms_now
 from ops.rooms.stories import HOURS_CHANGED, ROW_CHANGED
 from ops.terminal.exits import Stopped
@@ -40,7 +41,6 @@ from ops.web.rooms.follower import Follower
 from ops.web.rooms.list_words import held, refused, sheets_in, told, why_halted
 from ops.web.rooms.listed import Listed, own_faculties, trials_of
 from ops.web.rooms.plan import Plans
-from ops.web.rooms.request_pages import TO
 from ops.web.rooms.section_page import section_page
 from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in

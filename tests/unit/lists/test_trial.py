@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 from uuid import UUID, uuid5
 
+from nodes.rooms.lists.former import Wish
 from nodes.rooms.lists.trial import Rehearsal, Trial
-from nodes.rooms.lists.wishes import Wish
 from ops.rooms.send_wishes import outcome_of
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve

@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
+from nodes.rooms.lists.former import Wish
 from nodes.rooms.lists.remarks import ListInvalid
-from nodes.rooms.lists.wishes import Wish, WishList, read_wishes
+from nodes.rooms.lists.wishes import WishList, read_wishes
 from projections.rooms.fit import Fit
 from tests.unit.lists.files import workbook
 
