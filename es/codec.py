@@ -32,7 +32,7 @@ Plain: TypeAlias = bool | int | str | bytes | tuple["Plain", ...] | None
 """The types allowed in an event body. Lists are accepted when writing and read back as tuples."""
 
 
-class Entry(NamedTuple):
+class LogEntry(NamedTuple):
     """An event as stored in the log.
 
     `offset` is its position in the batch: seq = first_seq + offset. `actor` identifies the originator (`faculty:3`,
@@ -49,7 +49,7 @@ class Entry(NamedTuple):
     body: Any
 
 
-class Stamp(NamedTuple):
+class BatchStamp(NamedTuple):
     """The epoch, sequence range and hash of a batch, as needed to issue a receipt."""
 
     epoch: int
@@ -65,15 +65,15 @@ class Batch(NamedTuple):
     first_seq: int
     prev_hash: bytes
     ts_us: int
-    entries: tuple[Entry, ...]
+    entries: tuple[LogEntry, ...]
     data: bytes
     hash: bytes
     last_seq: int
 
     @property
-    def stamp(self) -> Stamp:
+    def stamp(self) -> BatchStamp:
         """The batch's epoch, sequence range and hash."""
-        return Stamp(self.epoch, self.first_seq, self.last_seq, self.hash)
+        return BatchStamp(self.epoch, self.first_seq, self.last_seq, self.hash)
 
 
 HEADER_BYTES_MAX = 96
@@ -93,7 +93,7 @@ class BatchBuilder:
         self.first_seq = first_seq
         self.prev_hash = prev_hash
         self.ts_us = ts_us
-        self.entries: list[Entry] = []
+        self.entries: list[LogEntry] = []
         self.bytes = 0
         self._packed: list[bytes] = []
 
@@ -102,9 +102,9 @@ class BatchBuilder:
         """Sequence number of the last entry added, or `first_seq` - 1 if the batch is empty."""
         return self.first_seq + len(self.entries) - 1
 
-    def add(self, application: str, event: Sequence[Any]) -> Entry:
+    def add(self, application: str, event: Sequence[Any]) -> LogEntry:
         """Append an event, given as (type, version, actor, request_id, body), and return its entry."""
-        entry = Entry(len(self.entries), application, *event)
+        entry = LogEntry(len(self.entries), application, *event)
         packed: bytes = _pack(entry)
         self.entries.append(entry)
         self._packed.append(packed)
@@ -120,7 +120,7 @@ class BatchBuilder:
 
 
 def _batch(
-    epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: tuple[Entry, ...], data: bytes
+    epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: tuple[LogEntry, ...], data: bytes
 ) -> Batch:
     last_seq = first_seq + len(entries) - 1
     return Batch(epoch, first_seq, prev_hash, ts_us, entries, data, sha256(data).digest(), last_seq)
@@ -133,7 +133,7 @@ def _array_header(length: int) -> bytes:
     return bytes((0x90 | length,)) if length < 16 else b"\xdc" + length.to_bytes(2, "big")
 
 
-def encode_batch(epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: Sequence[Entry]) -> Batch:
+def encode_batch(epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: Sequence[LogEntry]) -> Batch:
     """Build a batch from a complete list of entries. Its `data` is the bytes that are stored, hashed and sent."""
     builder = BatchBuilder(epoch, first_seq, prev_hash, ts_us)
     for entry in entries:
@@ -151,7 +151,7 @@ def decode_batch(data: bytes) -> Batch:
         raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
         format_version, epoch, first_seq, prev_hash, ts_us, raw = unpack_whole(data)
-        entries = tuple(map(Entry._make, raw))
+        entries = tuple(map(LogEntry._make, raw))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"not a batch: {error}") from None
     if format_version != FORMAT:
@@ -169,10 +169,10 @@ def decode_batch(data: bytes) -> Batch:
     return _batch(epoch, first_seq, prev_hash, ts_us, entries, data)
 
 
-def stamp_of(data: bytes) -> Stamp:
+def stamp_of(data: bytes) -> BatchStamp:
     """Return the stamp of a trusted batch, decoding only its header. Raise `RemoteProtocolError` if malformed."""
     epoch, first_seq, _, events = _header_of(data)
-    return Stamp(epoch, first_seq, first_seq + events - 1, sha256(data).digest())
+    return BatchStamp(epoch, first_seq, first_seq + events - 1, sha256(data).digest())
 
 
 def prev_hash_of(data: bytes) -> bytes:
@@ -203,7 +203,7 @@ def is_canonical(batch: Batch) -> bool:
     return encoded == batch.data
 
 
-def _is_plain(entry: Entry) -> bool:
+def _is_plain(entry: LogEntry) -> bool:
     """Return whether the entry's fields have the right types and its body has no float, map or extension type."""
     _, application, type_, version, actor, request_id, body = entry
     if not (

@@ -49,7 +49,7 @@ class Accepted:
 
 
 @dataclass(slots=True, frozen=True)
-class Answered:
+class ReadResult:
     """A decision to answer from the current state without writing any event.
 
     `seq` is the sequence number of the earlier event whose result the answer repeats, or None.
@@ -66,7 +66,7 @@ class Refused:
     answer: Any
 
 
-Decision = Accepted | Answered | Refused
+Decision = Accepted | ReadResult | Refused
 
 
 class Machine(Protocol):

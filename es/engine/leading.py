@@ -7,12 +7,12 @@ from typing import Any
 from es.replication.data_node import DataNode
 from es.replication.effects import Refusal
 from es.replication.events import ReadConfirmed
-from es.replication.instant import Instant
-from es.replication.leading import Leading, Read
+from es.replication.instant import ClockReading
+from es.replication.leading import PendingRead, PrimaryRole
 from es.replication.messages import ENGINE
 
 
-class EngineLeading(Leading):
+class EnginePrimary(PrimaryRole):
     """A primary that commits a batch once both its own disk and the engine have stored it.
 
     The engine stores each batch on `engine_copies` disks. The first batch of an epoch is the server's claim to be
@@ -20,13 +20,13 @@ class EngineLeading(Leading):
     """
 
     def __init__(
-        self, engine_copies: int, node: DataNode, now: Instant, cause: str, silence_us: int, promote_began_us: int
+        self, engine_copies: int, node: DataNode, now: ClockReading, cause: str, silence_us: int, promote_began_us: int
     ) -> None:
         self._engine_copies = engine_copies
         super().__init__(node, now, cause, silence_us, promote_began_us)
 
-    def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
-        """Submit a request, as `Leading.submit` does.
+    def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
+        """Submit a request, as `PrimaryRole.submit` does.
 
         There is no lease, and another server may have become primary. A read is therefore answered only after a batch
         that was sealed after the request has committed. If the open batch is empty, a ReadConfirmed event is added for
@@ -37,7 +37,7 @@ class EngineLeading(Leading):
         batch = self.open_batch
         if len(self.reads) > reads and batch is not None and not batch.entries:
             self._record_own(batch, ReadConfirmed())
-            self.reads[-1] = Read(batch.last_seq, self.reads[-1].answer)
+            self.reads[-1] = PendingRead(batch.last_seq, self.reads[-1].answer)
         return refusal
 
     def may_read(self, now_us: int) -> bool:
@@ -49,7 +49,7 @@ class EngineLeading(Leading):
         engine = self.peers.get(ENGINE)
         return 1 + (self._engine_copies if engine is not None and engine.durable_seq >= seq else 0)
 
-    def _emit_beacon(self, now: Instant) -> None:
+    def _emit_beacon(self, now: ClockReading) -> None:
         """Send a beacon, but only once this server's claim to the epoch has committed."""
         if self.opened:
             super()._emit_beacon(now)
@@ -59,7 +59,7 @@ class EngineLeading(Leading):
     def _change_in_sync(self, now_us: int) -> None:
         """Do nothing: the engine is always the only other in-sync member."""
 
-    def _seek_heir(self, now: Instant) -> None:
+    def _seek_heir(self, now: ClockReading) -> None:
         """Allow the handover once idle. Any server can take over, as it reads missing events from the engine."""
         if self.leaves and self._is_quiet:
             self.heir = ENGINE.node

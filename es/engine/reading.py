@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from es.codec import Batch, decode_batch
 from es.limits import TAIL_BATCHES_MAX
-from es.log.base import Head
+from es.log.base import LogHead
 from es.replication.data_node import DataNode
-from es.replication.effects import Publish
-from es.replication.following import Following
+from es.replication.effects import PublishFrame
+from es.replication.following import BackupRole
 from es.replication.messages import ENGINE, Ack, Batches, Beacon, Fetch, Frame
 
 
-class Reading(Following):
+class EngineBackup(BackupRole):
     """A backup that fetches batches from the engine instead of from the primary.
 
     Every event in the engine is committed, so each fetch starts at the local commit point. Every fetch is eventually
@@ -102,9 +102,9 @@ class Reading(Following):
         for count, batch in enumerate(node.chain.after(end_seq)):
             if count == TAIL_BATCHES_MAX or batch.last_seq > node.commit_seq:
                 return
-            node.out.append(Publish(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
+            node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
-    def _fetch(self, after: Head, now_us: int) -> None:
+    def _fetch(self, after: LogHead, now_us: int) -> None:
         node = self.node
         self._fetch_us, self._asked = now_us, node.chain.end_at_or_below(node.commit_seq)
         node.tell(ENGINE.node, Fetch(node.cluster_id, node.epoch, node.me, self._asked.seq, self._asked.hash))

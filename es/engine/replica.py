@@ -25,13 +25,13 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from es.engine.leading import EngineLeading
-from es.engine.reading import Reading
+from es.engine.leading import EnginePrimary
+from es.engine.reading import EngineBackup
 from es.errors import RemoteProtocolError
 from es.log.base import EventLog
 from es.machine import Machine
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, members
 from es.replication.replica import Replica
 from es.replication.timing import Timing
@@ -53,22 +53,22 @@ class EngineReplica(Replica):
     reason why the engine is not responding, or to None.
     """
 
-    _follows_by = Reading
-    following: Reading | None
+    _follows_by = EngineBackup
+    following: EngineBackup | None
 
     def __init__(
         self,
         log: EventLog,
         machines: Sequence[Machine],
         timing: Timing,
-        now: Instant,
+        now: ClockReading,
         begin: Callable[[], Fold] | None = None,
         *,
         rank: int,
         copies: int,
     ) -> None:
         super().__init__(log, machines, timing, now, begin)
-        self._leads_by = partial(EngineLeading, copies)
+        self._leads_by = partial(EnginePrimary, copies)
         self.node.register = None  # it may come from a witness, or from a claim that failed
         self.trouble: str | None = None
         self._confirmed_seq = 1
@@ -83,7 +83,7 @@ class EngineReplica(Replica):
         """Whether the engine is responding."""
         return self.trouble is None
 
-    def is_in_sync(self, now: Instant) -> bool:
+    def is_in_sync(self, now: ClockReading) -> bool:
         """Return whether this server is current enough to take over.
 
         It may lag by less than `grace`, because it reads missing events from the engine before it becomes primary.
@@ -91,7 +91,7 @@ class EngineReplica(Replica):
         node = self.node
         return node.register is not None and not node.lagging and self.lag_us(now) < node.timing.grace_us
 
-    def waits_for(self, now: Instant) -> str | None:
+    def waits_for(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this server cannot make progress, or None if it can."""
         grace_us, following = self.node.timing.grace_us, self.following
         trouble = self.trouble or "cause unknown"
@@ -110,7 +110,7 @@ class EngineReplica(Replica):
 
     # -- messages
 
-    def _dispatch(self, message: Message, sender: str, now: Instant) -> None:
+    def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
         following, node = self.following, self.node
         match message:
             case Ack(member=member) if member == ENGINE:
@@ -128,7 +128,7 @@ class EngineReplica(Replica):
             case _:
                 node.ignore("not for a data node")
 
-    def _on_beacon(self, beacon: Beacon, sender: str, now: Instant) -> None:
+    def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
         """Follow the beacon's sender, unless its epoch is stale.
 
         Only an established primary sends beacons. If this server has claimed the same epoch, its claim has failed.
@@ -142,11 +142,11 @@ class EngineReplica(Replica):
             self._follow(now)
         if register != node.register:
             self._adopt(register, now)
-            self.following = Reading(node, now.boot_us)
+            self.following = EngineBackup(node, now.boot_us)
         if self.following is not None:
             self.following.on_beacon(beacon, now.boot_us)
 
-    def _on_batches(self, following: Reading, answer: Batches, now: Instant) -> None:
+    def _on_batches(self, following: EngineBackup, answer: Batches, now: ClockReading) -> None:
         node = self.node
         try:
             following.on_batches(answer, now.boot_us)
@@ -159,7 +159,7 @@ class EngineReplica(Replica):
 
     # -- failover and handover
 
-    def _claim_next(self, following: Reading, now: Instant) -> None:
+    def _claim_next(self, following: EngineBackup, now: ClockReading) -> None:
         """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
         if following.primary is None:
@@ -176,19 +176,19 @@ class EngineReplica(Replica):
         self._move("no server leads the engine's log")
         self._open(now)
 
-    def _adopt(self, register: Register, now: Instant) -> None:
+    def _adopt(self, register: Register, now: ClockReading) -> None:
         """Adopt `register`, even if the current one has the same epoch: that one may be from a failed claim."""
         self.node.register = None
         self.node.adopt(register, now.boot_us)
 
-    def _follow(self, now: Instant) -> None:
+    def _follow(self, now: ClockReading) -> None:
         """Become a backup, because another server is or may be primary."""
         self._move("another epoch began")
         self.leading = None
         self.node.drop_speculation()
-        self.following = Reading(self.node, now.boot_us)
+        self.following = EngineBackup(self.node, now.boot_us)
 
-    def _hand_over(self, now: Instant) -> None:
+    def _hand_over(self, now: ClockReading) -> None:
         """Step down once no request is in flight, or cancel the handover if that takes too long."""
         leading = self.leading
         if leading is not None and leading.heir is not None:
@@ -198,8 +198,8 @@ class EngineReplica(Replica):
 
     # -- witness steps, which do not apply
 
-    def _beat(self, now: Instant) -> None:
+    def _beat(self, now: ClockReading) -> None:
         """Do nothing: there is no witness to send heartbeats to."""
 
-    def _seek(self, now: Instant) -> None:
+    def _seek(self, now: ClockReading) -> None:
         """Do nothing: takeover starts in `_on_batches`, since only the engine can show that there is no primary."""

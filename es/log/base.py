@@ -11,10 +11,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from es.codec import GENESIS_HASH, Batch, Stamp
+from es.codec import GENESIS_HASH, Batch, BatchStamp
 
 
-class Head(NamedTuple):
+class LogHead(NamedTuple):
     """The end of a chain: the last sequence number, and the epoch, hash and timestamp of the last batch."""
 
     seq: int
@@ -23,11 +23,11 @@ class Head(NamedTuple):
     ts_us: int
 
 
-EMPTY = Head(0, 0, GENESIS_HASH, 0)
+EMPTY = LogHead(0, 0, GENESIS_HASH, 0)
 
 
 @dataclass(slots=True, frozen=True)
-class Identity:
+class NodeIdentity:
     """The cluster and node that own a data directory.
 
     `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new one, so the witness's
@@ -40,7 +40,7 @@ class Identity:
 
 
 @dataclass(slots=True, frozen=True)
-class Write:
+class LogWrite:
     """An atomic, durable write: when `EventLog.write` returns, either all of it is on disk or none of it is.
 
     truncate_after  first remove every batch after this sequence number (R8); None removes nothing.
@@ -64,10 +64,10 @@ class EventLog(ABC):
 
     @property
     @abstractmethod
-    def identity(self) -> Identity: ...
+    def identity(self) -> NodeIdentity: ...
 
     @abstractmethod
-    def head(self) -> Head:
+    def head(self) -> LogHead:
         """Return the end of the durable chain, or `EMPTY` for a new log."""
 
     @abstractmethod
@@ -79,7 +79,7 @@ class EventLog(ABC):
         """Return the latest value of a named record, or None if it was never written."""
 
     @abstractmethod
-    def write(self, write: Write) -> Head:
+    def write(self, write: LogWrite) -> LogHead:
         """Apply `write` atomically and durably, and return the new head.
 
         Raise `AssertionError`, without writing anything, if a batch does not continue the chain. Raise `LogWriteFailed`
@@ -93,7 +93,7 @@ class EventLog(ABC):
         Raise `LogDamaged` if the batch cannot be decoded.
         """
 
-    def stamp_at(self, seq: int) -> Stamp | None:
+    def stamp_at(self, seq: int) -> BatchStamp | None:
         """Return the stamp of the batch that contains `seq`. Implementations may avoid decoding the whole batch."""
         batch = self.batch_at(seq)
         return None if batch is None else batch.stamp

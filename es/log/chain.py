@@ -7,15 +7,15 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from es.codec import Batch
-from es.log.base import EMPTY, Head, Write
+from es.log.base import EMPTY, LogHead, LogWrite
 
 
-def head_of(batch: Batch) -> Head:
+def head_of(batch: Batch) -> LogHead:
     """Return the head of a chain that ends with `batch`."""
-    return Head(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
+    return LogHead(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
 
 
-def broken_link(head: Head, batch: Batch) -> str | None:
+def broken_link(head: LogHead, batch: Batch) -> str | None:
     """Return the reason why `batch` cannot follow `head`, or None if it can (I2, I3, R13).
 
     Epochs and timestamps may repeat but must not decrease.
@@ -31,7 +31,7 @@ def broken_link(head: Head, batch: Batch) -> str | None:
     return None
 
 
-def extend(head: Head, batches: Sequence[Batch]) -> Head:
+def extend(head: LogHead, batches: Sequence[Batch]) -> LogHead:
     """Return the head after appending `batches`. Raise `AssertionError` if a batch does not continue the chain."""
     for batch in batches:
         broken = broken_link(head, batch)
@@ -40,14 +40,14 @@ def extend(head: Head, batches: Sequence[Batch]) -> Head:
     return head
 
 
-class Durable(NamedTuple):
+class DurableState(NamedTuple):
     """The durable state that a log caches in memory: its head, commit point and records."""
 
-    head: Head = EMPTY
+    head: LogHead = EMPTY
     commit_seq: int = 0
     records: Mapping[str, bytes] = MappingProxyType({})
 
-    def after(self, write: Write, kept: Head) -> Durable:
+    def after(self, write: LogWrite, kept: LogHead) -> DurableState:
         """Return the state after `write`. `kept` is the head that remains after the write's truncation.
 
         Raise `AssertionError` if the write breaks the chain, removes committed batches (I4) or commits past the head.
@@ -57,4 +57,4 @@ class Durable(NamedTuple):
         commit_seq = self.commit_seq if write.commit_seq is None else max(self.commit_seq, write.commit_seq)
         assert commit_seq <= head.seq, f"committing seq {commit_seq} past the head {head.seq}"
         records = {**self.records, **dict(write.records)} if write.records else self.records
-        return Durable(head, commit_seq, records)
+        return DurableState(head, commit_seq, records)

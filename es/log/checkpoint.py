@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from es.codec import HASH_BYTES
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, EPOCH_MAX, NAME_CHARS_MAX, SEQ_MAX
-from es.log.base import EventLog, Head, Identity
+from es.log.base import EventLog, LogHead, NodeIdentity
 from es.log.signature import is_signature_of, signature_of
 from es.unpacking import unpack_whole
 
@@ -55,7 +55,7 @@ class SignedCheckpoint(NamedTuple):
     signature: bytes
 
 
-def checkpoint_at(identity: Identity, head: Head) -> Checkpoint:
+def checkpoint_at(identity: NodeIdentity, head: LogHead) -> Checkpoint:
     """Return a checkpoint for a node whose log is committed and durable up to `head`."""
     return Checkpoint(
         identity.cluster_id, identity.node, identity.incarnation, head.epoch, head.seq, head.hash, head.ts_us

@@ -22,7 +22,7 @@ _number = struct.Struct(">Q")
 _CHECKSUM_BYTES = 32
 
 
-class LastWrite:
+class LastWriteMarker:
     """Update a log's write counter file. Only the log's writer uses this class."""
 
     def __init__(self, path: Path) -> None:

@@ -37,14 +37,14 @@ import lmdb
 import lmdb.verify
 import msgpack
 
-from es.codec import HASH_BYTES, Batch, Stamp, decode_batch, stamp_of
+from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, stamp_of
 from es.descriptors import open_file
 from es.durability import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
-from es.log.base import EMPTY, EventLog, Head, Identity, Write
-from es.log.chain import Durable, broken_link, head_of
+from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
+from es.log.chain import DurableState, broken_link, head_of
 from es.log.directory_lock import DirectoryLock
-from es.log.last_write import LAST_WRITE_FILE, LastWrite, last_write
+from es.log.last_write import LAST_WRITE_FILE, LastWriteMarker, last_write
 
 FORMAT = b"1"
 DATA_FILE = "data.mdb"
@@ -69,7 +69,7 @@ _PERMISSION_ERRNOS = frozenset({EACCES, EPERM})
 _RECORD_PREFIX = b"record/"
 _WRITES = b"writes"
 _key = struct.Struct(">Q")
-_Read = TypeVar("_Read", Batch, Stamp)
+_Read = TypeVar("_Read", Batch, BatchStamp)
 _Result = TypeVar("_Result")
 
 
@@ -81,7 +81,7 @@ class LmdbLog(EventLog):
     """
 
     @classmethod
-    def create(cls, path: Path, identity: Identity) -> LmdbLog:
+    def create(cls, path: Path, identity: NodeIdentity) -> LmdbLog:
         """Create an empty log in `path` atomically and durably, and open it. The directory is created if needed.
 
         Raise `LogError` if a log already exists, `LogWriteFailed` if it cannot be stored, and `LogInUse` if another
@@ -147,16 +147,16 @@ class LmdbLog(EventLog):
                 raise self._damage(f"it contains only {self._writes} of {durable_writes} durable writes")
             if lock is not None:
                 self._preallocate_map()
-            self._last_write = None if lock is None else LastWrite(path)
+            self._last_write = None if lock is None else LastWriteMarker(path)
         except BaseException:
             environment.close()
             raise
 
     @property
-    def identity(self) -> Identity:
+    def identity(self) -> NodeIdentity:
         return self._identity
 
-    def head(self) -> Head:
+    def head(self) -> LogHead:
         return self._current_state().head
 
     def commit_seq(self) -> int:
@@ -165,7 +165,7 @@ class LmdbLog(EventLog):
     def record(self, name: str) -> bytes | None:
         return self._current_state().records.get(name)
 
-    def write(self, write: Write) -> Head:
+    def write(self, write: LogWrite) -> LogHead:
         assert self._lock is not None, "cannot write to a log that was opened read-only"
         if self._failure is not None:
             raise LogWriteFailed(self._failure)
@@ -192,7 +192,7 @@ class LmdbLog(EventLog):
         batch = self._decode(*item)
         return batch if seq <= batch.last_seq else None
 
-    def stamp_at(self, seq: int) -> Stamp | None:
+    def stamp_at(self, seq: int) -> BatchStamp | None:
         item = self._item_at(seq)
         if item is None:
             return None
@@ -248,7 +248,7 @@ class LmdbLog(EventLog):
             if stored != FORMAT:
                 raise LogError(f"the log in {self._path} has format {stored!r}; this version supports {FORMAT!r}")
             names = (b"cluster_id", b"node", b"incarnation")
-            self._identity = Identity(*(self._meta_value(txn, name).decode() for name in names))
+            self._identity = NodeIdentity(*(self._meta_value(txn, name).decode() for name in names))
 
     def _preallocate_map(self) -> None:
         """Make the file cover the whole map durably, as `_grow` does. A killed writer may have left it unflushed."""
@@ -257,13 +257,13 @@ class LmdbLog(EventLog):
             raise self._damage("its file ends long before its last page")
         preallocate(data, map_bytes)
 
-    def _current_state(self) -> Durable:
+    def _current_state(self) -> DurableState:
         """Return the current durable state. The writer caches it; readers load it from the database."""
         return self._load() if self._lock is None else self._durable
 
-    def _load(self) -> Durable:
+    def _load(self) -> DurableState:
         with self._reading() as txn:
-            head = Head(*msgpack.unpackb(self._meta_value(txn, b"head")))
+            head = LogHead(*msgpack.unpackb(self._meta_value(txn, b"head")))
             commit_seq = int(self._meta_value(txn, b"commit_seq"))
             with txn.cursor(self._batches) as cursor:
                 last = cursor.item() if cursor.last() else None
@@ -274,7 +274,7 @@ class LmdbLog(EventLog):
             raise self._damage(f"its last batch does not match the recorded head at seq {head.seq}")
         if commit_seq > head.seq:
             raise self._damage(f"its commit point {commit_seq} is past its head {head.seq}")
-        return Durable(head, commit_seq, records)
+        return DurableState(head, commit_seq, records)
 
     def _stored_writes(self) -> int:
         with self._reading() as txn:
@@ -282,7 +282,7 @@ class LmdbLog(EventLog):
                 return 0  # no write has happened since the counter was introduced
             return int(self._meta_value(txn, _WRITES))
 
-    def _head_at(self, truncate_after: int | None) -> Head:
+    def _head_at(self, truncate_after: int | None) -> LogHead:
         """Return the head left by truncating after `truncate_after`, which must be a batch boundary."""
         if truncate_after is None or truncate_after >= self._durable.head.seq:
             return self._durable.head
@@ -292,7 +292,7 @@ class LmdbLog(EventLog):
         assert batch is not None and batch.last_seq == truncate_after, f"seq {truncate_after} is inside a batch"
         return head_of(batch)
 
-    def _commit(self, write: Write, kept: Head, durable: Durable) -> None:
+    def _commit(self, write: LogWrite, kept: LogHead, durable: DurableState) -> None:
         with self._environment.begin(write=True) as txn:
             if kept.seq < self._durable.head.seq:
                 with txn.cursor(self._batches) as cursor:
@@ -305,7 +305,7 @@ class LmdbLog(EventLog):
             _put_meta(txn, self._meta, _position_meta(durable, self._writes + 1))
             _put_meta(txn, self._meta, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
 
-    def _grow(self, full: lmdb.MapFullError, write: Write) -> None:
+    def _grow(self, full: lmdb.MapFullError, write: LogWrite) -> None:
         size = self._environment.info()["map_size"]
         map_bytes = size + max(min(size, GROWTH_BYTES), _whole_pages(sum(len(batch.data) for batch in write.batches)))
         if map_bytes > MAP_BYTES_MAX:
@@ -419,7 +419,7 @@ def structural_damage(path: Path) -> Sequence[str]:
     return problems
 
 
-def _build(path: Path, identity: Identity) -> None:
+def _build(path: Path, identity: NodeIdentity) -> None:
     if (path / DATA_FILE).exists():
         raise LogError(f"there is a log in {path} already")
     building = path / "building"
@@ -433,7 +433,7 @@ def _build(path: Path, identity: Identity) -> None:
             (b"cluster_id", identity.cluster_id.encode()),
             (b"node", identity.node.encode()),
             (b"incarnation", identity.incarnation.encode()),
-            *_position_meta(Durable(), 0),
+            *_position_meta(DurableState(), 0),
         )
         with environment.begin(write=True) as txn:
             _put_meta(txn, meta, values)
@@ -501,7 +501,7 @@ def _first_seq(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 
-def _position_meta(durable: Durable, writes: int) -> Sequence[tuple[bytes, bytes]]:
+def _position_meta(durable: DurableState, writes: int) -> Sequence[tuple[bytes, bytes]]:
     head, commit_seq = msgpack.packb(durable.head), b"%d" % durable.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from es.codec import Batch
-from es.log.base import EMPTY, EventLog, Head, Identity, Write
-from es.log.chain import Durable, head_of
+from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
+from es.log.chain import DurableState, head_of
 
 _first_seq = attrgetter("first_seq")
 
@@ -16,19 +16,19 @@ _first_seq = attrgetter("first_seq")
 class MemoryLog(EventLog):
     """An event log that lasts as long as the object. A simulated restart reuses the same object."""
 
-    def __init__(self, identity: Identity) -> None:
+    def __init__(self, identity: NodeIdentity) -> None:
         self._identity = identity
-        self._durable = Durable()
+        self._durable = DurableState()
         # Appends modify this list in place, but a truncation replaces it. A reader on another thread takes the
         # reference once and never sees the list shrink.
         self._batches: list[Batch] = []
         self._bytes_used = 0
 
     @property
-    def identity(self) -> Identity:
+    def identity(self) -> NodeIdentity:
         return self._identity
 
-    def head(self) -> Head:
+    def head(self) -> LogHead:
         return self._durable.head
 
     def commit_seq(self) -> int:
@@ -37,7 +37,7 @@ class MemoryLog(EventLog):
     def record(self, name: str) -> bytes | None:
         return self._durable.records.get(name)
 
-    def write(self, write: Write) -> Head:
+    def write(self, write: LogWrite) -> LogHead:
         kept = self._batches
         head = self._durable.head
         if write.truncate_after is not None and write.truncate_after < head.seq:

@@ -19,7 +19,7 @@ from typing import Any
 
 from es.codec import Batch, is_canonical
 from es.errors import LogDamaged, LogError, LogInUse, LogMissing
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from es.log.chain import broken_link, head_of
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import DATA_FILE, LmdbLog, damage_in, structural_damage
@@ -35,7 +35,7 @@ HEARD_EVERY_MS = 5_000
 
 
 @dataclass(slots=True, frozen=True)
-class Damage:
+class LogDamage:
     """The first problem found in a log.
 
     `what` describes it. `seq` is the first event that could not be verified, so the damage is at or after it. `seq` is
@@ -47,7 +47,7 @@ class Damage:
 
 
 @dataclass(slots=True, frozen=True)
-class Report:
+class VerificationReport:
     """The result of verifying a log: the number and size of the valid batches, and where they end (`head`).
 
     `structure_checked` is False if another process had locked the directory. Pages can change during verification in
@@ -57,10 +57,10 @@ class Report:
     batches: int
     events: int
     batch_bytes: int
-    head: Head
+    head: LogHead
     commit_seq: int
     structure_checked: bool
-    damage: Damage | None
+    damage: LogDamage | None
 
 
 def _ignore_progress(seq: int) -> None:
@@ -69,7 +69,7 @@ def _ignore_progress(seq: int) -> None:
 
 def verify(
     path: Path, from_seq: int = 1, on_progress: Callable[[int], None] = _ignore_progress, *, is_beside: bool = False
-) -> Report:
+) -> VerificationReport:
     """Verify the log in `path` from `from_seq` to the end, including the link to the preceding batch.
 
     For each batch, check its hash, canonical encoding and position: the key equals `first_seq`, there is no gap,
@@ -85,11 +85,11 @@ def verify(
     path = Path(path)
     with nullcontext(False) if is_beside else _lock_out_writers(path) as is_exclusive:
         if is_exclusive and from_seq == 1 and (problems := structural_damage(path)):
-            return Report(0, 0, 0, EMPTY, 0, True, Damage(None, str(damage_in(path, problems[0]))))
+            return VerificationReport(0, 0, 0, EMPTY, 0, True, LogDamage(None, str(damage_in(path, problems[0]))))
         try:
             log = LmdbLog.open(path, readonly=True)
         except LogDamaged as error:
-            return Report(0, 0, 0, EMPTY, 0, is_exclusive, Damage(None, str(error)))
+            return VerificationReport(0, 0, 0, EMPTY, 0, is_exclusive, LogDamage(None, str(error)))
         try:
             return _walk(log, path, from_seq, is_exclusive, on_progress)
         finally:
@@ -103,7 +103,7 @@ def verify_in_child(
     is_beside: bool = False,
     time_limit_ms: int = VERIFY_LIMIT_MS,
     on_progress: Callable[[int], None] = _ignore_progress,
-) -> Report:
+) -> VerificationReport:
     """Run `verify` in a child process and return the report if the log is intact.
 
     With `is_beside`, the child runs at idle CPU priority.
@@ -133,7 +133,7 @@ def verify_in_child(
         raise LogError(last["error"])
     if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):
         what = f"the process that read it died of {Signals(-child.returncode).name}"
-        raise _damaged(Damage(last["sound_seq"] + 1 if last else None, str(damage_in(path, what))))
+        raise _damaged(LogDamage(last["sound_seq"] + 1 if last else None, str(damage_in(path, what))))
     reason = (child.stderr.strip().splitlines() or ["no error output"])[-1]
     raise LogError(f"the log in {path} could not be verified: exit status {child.returncode}, {reason}")
 
@@ -164,7 +164,7 @@ def _run(
     return None
 
 
-def _damaged(damage: Damage) -> LogDamaged:
+def _damaged(damage: LogDamage) -> LogDamaged:
     if damage.seq is None:
         return LogDamaged(damage.what)
     return LogDamaged(f"{damage.what} (intact up to seq {damage.seq - 1})")
@@ -189,7 +189,9 @@ def _lock_out_writers(path: Path) -> Iterator[bool]:
             lock.release()
 
 
-def _walk(log: LmdbLog, path: Path, from_seq: int, is_exclusive: bool, on_progress: Callable[[int], None]) -> Report:
+def _walk(
+    log: LmdbLog, path: Path, from_seq: int, is_exclusive: bool, on_progress: Callable[[int], None]
+) -> VerificationReport:
     commit_seq = log.commit_seq()
     # A log in use may be truncated during verification, but never below the commit point (I4).
     end_seq = log.head().seq if is_exclusive else commit_seq
@@ -208,8 +210,8 @@ def _walk(log: LmdbLog, path: Path, from_seq: int, is_exclusive: bool, on_progre
         if sound_seq < end_seq:
             raise damage_in(path, f"the chain ends at seq {sound_seq}, before seq {end_seq}")
     except LogDamaged as error:
-        damage = Damage(sound_seq + 1, str(error))
-    return Report(batches, events, batch_bytes, head, commit_seq, is_exclusive, damage)
+        damage = LogDamage(sound_seq + 1, str(error))
+    return VerificationReport(batches, events, batch_bytes, head, commit_seq, is_exclusive, damage)
 
 
 def _batch_problem(batch: Batch, *, first: bool) -> str | None:
@@ -221,10 +223,12 @@ def _batch_problem(batch: Batch, *, first: bool) -> str | None:
     return None
 
 
-def _report_from(plain: dict[str, Any]) -> Report:
+def _report_from(plain: dict[str, Any]) -> VerificationReport:
     seq, epoch, digest, ts_us = plain.pop("head")
     damage = plain.pop("damage")
-    return Report(head=Head(seq, epoch, bytes.fromhex(digest), ts_us), damage=damage and Damage(**damage), **plain)
+    return VerificationReport(
+        head=LogHead(seq, epoch, bytes.fromhex(digest), ts_us), damage=damage and LogDamage(**damage), **plain
+    )
 
 
 def _say(**fields: object) -> None:

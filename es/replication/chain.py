@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
-from es.codec import GENESIS_HASH, Batch, Stamp
+from es.codec import GENESIS_HASH, Batch, BatchStamp
 from es.limits import FETCH_BATCHES_MAX, FETCH_BYTES_MAX
-from es.log.base import EMPTY, EventLog, Head
+from es.log.base import EMPTY, EventLog, LogHead
 from es.log.chain import head_of
 
 
-class Chain:
+class BatchChain:
     """One view of the batches on disk and those that are still being written.
 
     `head` is the end of the chain, including unfinished writes. `durable` is the end of the fsynced part; the owner
@@ -63,7 +63,7 @@ class Chain:
         batch = self._batch_ending_at(seq)
         return None if batch is None else batch.hash
 
-    def end_at_or_below(self, seq: int) -> Head:
+    def end_at_or_below(self, seq: int) -> LogHead:
         """Return the last batch boundary at or before event `seq`."""
         if seq >= self.head.seq:
             return self.head
@@ -78,7 +78,7 @@ class Chain:
             return next((batch for batch in reversed(self.recent) if batch.first_seq <= seq <= batch.last_seq), None)
         return self.log.batch_at(seq)
 
-    def stamp_at(self, seq: int) -> Stamp | None:
+    def stamp_at(self, seq: int) -> BatchStamp | None:
         """Return the stamp (the summary used in receipts) of the committed batch that contains event `seq`."""
         if self._in_memory(seq):
             batch = self.batch_at(seq)

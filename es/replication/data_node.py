@@ -9,13 +9,13 @@ from typing import Literal, TypeAlias, get_args
 
 from es.codec import Batch
 from es.limits import FED_EVENTS_PER_TURN, REPLAY_EVENTS_PER_TURN
-from es.log.base import EventLog, Head, Write
+from es.log.base import EventLog, LogHead, LogWrite
 from es.machine import Machine
-from es.replication.chain import Chain
+from es.replication.chain import BatchChain
 from es.replication.digests import interval_us
-from es.replication.effects import WITNESS, Committed, Effect, Persist, Tell
+from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
 from es.replication.records import PROMISED as PROMISED
 from es.replication.records import PROPOSED as PROPOSED
@@ -35,7 +35,7 @@ NODE_WHYS: tuple[NodeWhy, ...] = get_args(NodeWhy)
 
 
 class DataNode:
-    """The state of a server that outlives role changes, shared by `Leading` and `Following`.
+    """The state of a server that outlives role changes, shared by `PrimaryRole` and `BackupRole`.
 
     `begin` returns the state to which the log is applied, such as a snapshot. The default is the empty state.
 
@@ -54,7 +54,7 @@ class DataNode:
         log: EventLog,
         machines: Sequence[Machine],
         timing: Timing,
-        now: Instant,
+        now: ClockReading,
         begin: Callable[[], Fold] | None = None,
     ) -> None:
         identity = log.identity
@@ -62,7 +62,7 @@ class DataNode:
         self.me = Member(identity.node, identity.incarnation)
         self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}"
         self.timing = timing
-        self.chain = Chain(log)
+        self.chain = BatchChain(log)
         self._begin = begin or partial(Fold, machines)
         self.fold = self._begin()
         self.commit_seq = log.commit_seq()
@@ -83,7 +83,7 @@ class DataNode:
         self._fold_time_us = 0
         self._serial = 0
         self._register_serial = 0
-        self._persisting: deque[tuple[int, int, Head]] = deque()
+        self._persisting: deque[tuple[int, int, LogHead]] = deque()
         self._last_write_us = 0
         self._stored_commit = self.commit_seq
 
@@ -101,11 +101,11 @@ class DataNode:
     def tell(self, node: str, message: Message) -> None:
         """Send a message to another data node, unless this node has announced its shutdown."""
         if not self.has_left:
-            self.out.append(Tell(node, message))
+            self.out.append(SendMessage(node, message))
 
     def tell_witness(self, message: Message) -> None:
         """Send a message to the witness."""
-        self.out.append(Tell(WITNESS, message))
+        self.out.append(SendMessage(WITNESS, message))
 
     def ignore(self, why: NodeWhy) -> None:
         """Count an ignored message under the reason `why`."""
@@ -125,8 +125,8 @@ class DataNode:
         self._persisting.append((self._serial, now_us, self.chain.head))
         self._last_write_us = now_us
         self._stored_commit = self.commit_seq
-        write = Write(tuple(batches), truncate_after, min(self.commit_seq, self.chain.head.seq), tuple(records))
-        self.out.append(Persist(self._serial, write))
+        write = LogWrite(tuple(batches), truncate_after, min(self.commit_seq, self.chain.head.seq), tuple(records))
+        self.out.append(PersistWrite(self._serial, write))
         return self._serial
 
     def persisted(self, serial: int) -> None:
@@ -214,7 +214,7 @@ class DataNode:
     def feed(self) -> None:
         """Emit newly committed batches for the read models, in order and once each, up to a limit per call.
 
-        Call this before `Chain.release` evicts the batches from memory.
+        Call this before `BatchChain.release` evicts the batches from memory.
         """
         if self.fed_seq >= self.commit_seq:
             return

@@ -28,7 +28,7 @@ def interval_us(seq: int) -> int:
     return SMALL_LOG_INTERVAL_US if seq < SMALL_LOG_EVENTS else INTERVAL_US
 
 
-class Comparison(NamedTuple):
+class DigestComparison(NamedTuple):
     """The digests of this server and of a peer at the same digest point."""
 
     own: StateDigest
@@ -49,7 +49,7 @@ class DigestComparer:
     def __init__(self, own: str, servers: Iterable[str]) -> None:
         self._own = own
         self._digests: dict[str, dict[tuple[int, bytes, str], StateDigest]] = {name: {} for name in servers}
-        self.latest: dict[str, Comparison] = {}
+        self.latest: dict[str, DigestComparison] = {}
         """The latest comparison with each peer."""
         self.comparisons = 0
         self.mismatches = 0
@@ -69,7 +69,7 @@ class DigestComparer:
         point = next((point for point in reversed(own) if point in theirs), None)
         if point is None:
             return
-        comparison = Comparison(own[point], theirs[point])
+        comparison = DigestComparison(own[point], theirs[point])
         if comparison != self.latest.get(peer):
             self.latest[peer] = comparison
             self.comparisons += 1

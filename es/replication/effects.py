@@ -22,37 +22,37 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeAlias
 
 from es.codec import Batch
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.replication.messages import Beacon, Frame, Message
 from es.replication.transitions import Role
 
 WITNESS = "\x00witness"
-"""The witness's address in `Tell`. It is not a valid node name."""
+"""The witness's address in `SendMessage`. It is not a valid node name."""
 
 
 @dataclass(slots=True, frozen=True)
-class Persist:
+class PersistWrite:
     serial: int
-    write: Write
+    write: LogWrite
 
 
 @dataclass(slots=True, frozen=True)
-class Publish:
+class PublishFrame:
     frame: Frame
 
 
 @dataclass(slots=True, frozen=True)
-class Emit:
+class EmitBeacon:
     beacon: Beacon
 
 
 @dataclass(slots=True, frozen=True)
-class Tell:
+class SendMessage:
     node: str
     message: Message
 
 
-class Answer(NamedTuple):
+class ClientAnswer(NamedTuple):
     """The reply to one request. `seq` is the event that it refers to, or None."""
 
     waiter: Any
@@ -61,7 +61,7 @@ class Answer(NamedTuple):
 
 
 @dataclass(slots=True, frozen=True)
-class Answers:
+class SendAnswers:
     """Replies that are ready to be sent to clients.
 
     For writes, `batch` is the newly committed batch that contains every answer's `seq`, and `sealed_us` is the boot
@@ -71,7 +71,7 @@ class Answers:
 
     batch: Batch | None
     copies: int
-    answers: Sequence[Answer]
+    answers: Sequence[ClientAnswer]
     sealed_us: int = 0
 
 
@@ -94,7 +94,9 @@ class Halt:
     sentence: str
 
 
-Effect: TypeAlias = Persist | Publish | Emit | Tell | Answers | Committed | RoleChanged | Halt
+Effect: TypeAlias = (
+    PersistWrite | PublishFrame | EmitBeacon | SendMessage | SendAnswers | Committed | RoleChanged | Halt
+)
 
 
 class Refusal(NamedTuple):

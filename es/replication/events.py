@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple, TypeAlias
 
-from es.codec import Entry
+from es.codec import LogEntry
 from es.machine import Event, UnknownEvent
 
 APPLICATION = "es"
@@ -63,7 +63,7 @@ def record(event: KernelEvent) -> Event:
     return Event(type(event).__name__, 1, ACTOR, "", tuple(event))
 
 
-def read(entry: Entry) -> KernelEvent:
+def read(entry: LogEntry) -> KernelEvent:
     """Decode the kernel event in a log entry. Raise UnknownEvent for an unknown type or version."""
     known = TYPES.get((entry.type, entry.version))
     if known is None:

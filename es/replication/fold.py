@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from es.codec import Batch, Entry, Plain
+from es.codec import Batch, LogEntry, Plain
 from es.log.snapshot import SnapshotUnusable
 from es.machine import Event, Machine, UnknownEvent
 from es.replication import events
@@ -45,7 +45,7 @@ class Fold:
         for entry in batch.entries:
             self.evolve(entry, batch.ts_us)
 
-    def evolve(self, entry: Entry, ts_us: int) -> None:
+    def evolve(self, entry: LogEntry, ts_us: int) -> None:
         """Apply the next event."""
         self.seq += 1
         if entry.application == events.APPLICATION:

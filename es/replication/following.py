@@ -8,7 +8,7 @@ from __future__ import annotations
 from es.codec import Batch, decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import STASH_FRAMES_MAX, TAIL_BATCHES_MAX
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from es.log.chain import broken_link, head_of
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
@@ -21,7 +21,7 @@ It is twice the number that the primary may have in flight.
 """
 
 
-class Following:
+class BackupRole:
     """The state of a backup during one epoch.
 
     Attributes:
@@ -36,7 +36,7 @@ class Following:
         self.node = node
         self.heard_us = now_us
         self.is_left = False
-        self.matched: Head | None = None
+        self.matched: LogHead | None = None
         self.primary_head_seq = 0
         self.level_us = now_us
         self._primary_commit = 0
@@ -196,7 +196,7 @@ class Following:
 
     # -- repair
 
-    def _fetch(self, after: Head, now_us: int) -> None:
+    def _fetch(self, after: LogHead, now_us: int) -> None:
         """Request the batches that follow `after` from the primary. Only the latest request is tracked."""
         if self.primary is None:
             return
@@ -308,7 +308,7 @@ class Following:
         return max(silent_us, self.node.timing.grace_us) if self.is_left else silent_us
 
 
-def _check_chain(head: Head, batches: list[Batch]) -> None:
+def _check_chain(head: LogHead, batches: list[Batch]) -> None:
     """Raise RemoteProtocolError unless `batches` form a valid chain after `head`."""
     for batch in batches:
         if (broken := broken_link(head, batch)) is not None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from es.codec import Batch, Entry
+from es.codec import Batch, LogEntry
 from es.log.base import EMPTY
 from es.log.chain import broken_link, head_of
 from es.replication import events
@@ -26,12 +26,12 @@ class BrokenRule(NamedTuple):
 
 def check_history(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every violation in a committed log, in order. `batches` must start at the beginning of the log."""
-    history = History()
+    history = LogInvariantChecker()
     for batch in batches:
         yield from history.broken_by(batch)
 
 
-class History:
+class LogInvariantChecker:
     """An incremental checker for the audit rules `chain` (I2) and `epoch` (I1, I3)."""
 
     def __init__(self) -> None:
@@ -47,7 +47,7 @@ class History:
         self._head = head_of(batch)
 
 
-def _check_entry(batch: Batch, entry: Entry, *, begins: bool) -> Iterator[BrokenRule]:
+def _check_entry(batch: Batch, entry: LogEntry, *, begins: bool) -> Iterator[BrokenRule]:
     """Check that EpochStarted is the first event of an epoch, occurs only there, and names an in-sync primary."""
     seq = batch.first_seq + entry.offset
     starts = entry.application == events.APPLICATION and entry.type == EpochStarted.__name__

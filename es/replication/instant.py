@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
-class Instant(NamedTuple):
+class ClockReading(NamedTuple):
     """A simultaneous reading of the boot clock and the wall clock, in microseconds.
 
     `boot_us` is CLOCK_BOOTTIME, which is monotonic and includes time spent suspended. All protocol timing uses it.

@@ -2,7 +2,7 @@
 
 It implements rules R1, R3, R4, R6b, R7 and R11-R13.
 
-A `Leading` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
+A `PrimaryRole` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
 epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
 instance is discarded along with all speculative state.
 """
@@ -30,9 +30,9 @@ from es.machine import Accepted, Event, Refused
 from es.replication import events
 from es.replication.commit import commit_point, copies
 from es.replication.data_node import DataNode
-from es.replication.effects import BUSY, Answer, Answers, Emit, Publish, Refusal
+from es.replication.effects import BUSY, ClientAnswer, EmitBeacon, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent, OutageExtended
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
     Ack,
@@ -59,24 +59,24 @@ BATCH_ROOM_BYTES = 2 * ENTRY_BYTES_MAX
 
 
 @dataclass(slots=True)
-class Flight:
+class InFlightBatch:
     """A sealed batch that has not committed yet, and the replies to send when it does."""
 
     batch: Batch
     sealed_us: int
-    answers: list[Answer]
+    answers: list[ClientAnswer]
 
 
 @dataclass(slots=True)
-class Read:
+class PendingRead:
     """A reply without events of its own, held until event `needs_seq` has committed."""
 
     needs_seq: int
-    answer: Answer
+    answer: ClientAnswer
 
 
 @dataclass(slots=True)
-class Peer:
+class PeerProgress:
     """Another member's progress in this epoch. `beacon_us` is the send time of its last acknowledged beacon."""
 
     durable_seq: int = 0
@@ -84,7 +84,7 @@ class Peer:
     beacon_us: int = 0
 
 
-class Leading:
+class PrimaryRole:
     """The state of a primary: it decides requests, replicates batches and releases replies once they commit.
 
     Attributes:
@@ -94,14 +94,14 @@ class Leading:
         heir: The successor in a handover: a node that is known to have the whole log.
     """
 
-    def __init__(self, node: DataNode, now: Instant, cause: str, silence_us: int, promote_began_us: int) -> None:
+    def __init__(self, node: DataNode, now: ClockReading, cause: str, silence_us: int, promote_began_us: int) -> None:
         assert node.fold.seq == node.chain.head.seq, "a primary must have applied its whole log"
         self.node = node
         self.clock = LogClock.start(node.last_ts_us, now)
         self.open_batch: BatchBuilder | None = None
-        self.flights: deque[Flight] = deque()
-        self.reads: deque[Read] = deque()
-        self.peers: dict[Member, Peer] = {}
+        self.flights: deque[InFlightBatch] = deque()
+        self.reads: deque[PendingRead] = deque()
+        self.peers: dict[Member, PeerProgress] = {}
         self._once_durable: dict[Member, int] = {}
         self._replaced: set[Member] = set()
         self._left: set[Member] = set()
@@ -110,7 +110,7 @@ class Leading:
         self._heir_asked_us: int | None = None
         self.pending: Member | None = None
         self.opened = False
-        self._answers: list[Answer] = []
+        self._answers: list[ClientAnswer] = []
         self._previous_batch_requests = 0
         self._waiting = 0
         self._joined_at_seq = 0
@@ -133,11 +133,11 @@ class Leading:
 
     # -- requests
 
-    def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
+    def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
         """Decide a request and add its events to the open batch.
 
-        Return None if the reply will follow in an `Answers` effect. Any other result is a rejection that had no effect
-        and can be sent immediately.
+        Return None if the reply will follow in a `SendAnswers` effect. Any other result is a rejection that had no
+        effect and can be sent immediately.
         """
         if self._waiting >= WAITERS_MAX:
             return BUSY
@@ -150,15 +150,15 @@ class Leading:
             for event in decision.events:
                 self._record(batch, application, event)
             reported = range(batch.last_seq + 1 - len(decision.events), batch.last_seq + 1)[decision.reports]
-            self._answers.append(Answer(waiter, decision.answer, reported))
+            self._answers.append(ClientAnswer(waiter, decision.answer, reported))
         elif isinstance(decision, Refused):
             return decision.answer
         else:
-            self.reads.append(Read(batch.last_seq, Answer(waiter, decision.answer, decision.seq)))
+            self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, decision.answer, decision.seq)))
         self._waiting += 1
         return None
 
-    def _batch_with_room(self, now: Instant) -> BatchBuilder | None:
+    def _batch_with_room(self, now: ClockReading) -> BatchBuilder | None:
         batch = self.open_batch
         if batch is None:
             return self._open(now)
@@ -170,7 +170,7 @@ class Leading:
         self._seal(now)
         return self._open(now)
 
-    def _open(self, now: Instant) -> BatchBuilder:
+    def _open(self, now: ClockReading) -> BatchBuilder:
         """Open a batch, starting with any timer events that are due. All its decisions use its timestamp (R13)."""
         batch = self._new_batch(now)
         jump_us = self.clock.jump_us(now)
@@ -181,7 +181,7 @@ class Leading:
         self._expire(batch)
         return batch
 
-    def _new_batch(self, now: Instant) -> BatchBuilder:
+    def _new_batch(self, now: ClockReading) -> BatchBuilder:
         node = self.node
         head = node.chain.head
         batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._ts(now))
@@ -212,7 +212,7 @@ class Leading:
 
     # -- batches
 
-    def flush(self, now: Instant) -> None:
+    def flush(self, now: ClockReading) -> None:
         """Seal the open batch, unless a write is in progress or too many batches are uncommitted.
 
         Requests that arrive in the meantime join the open batch (group commit).
@@ -226,17 +226,17 @@ class Leading:
         elif not self.node.writing and len(self.flights) < PIPELINED_BATCHES:
             self._seal(now)
 
-    def _seal(self, now: Instant) -> None:
+    def _seal(self, now: ClockReading) -> None:
         assert self.open_batch is not None
         batch = self.open_batch.seal()
         node = self.node
         node.chain.append(batch)
-        self.flights.append(Flight(batch, now.boot_us, self._answers))
+        self.flights.append(InFlightBatch(batch, now.boot_us, self._answers))
         self.open_batch, self._answers, self._previous_batch_requests = None, [], len(self._answers)
         node.persist(now.boot_us, (batch,))
-        node.out.append(Publish(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
+        node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
-    def on_persisted(self, now: Instant) -> None:
+    def on_persisted(self, now: ClockReading) -> None:
         """Advance the commit point after a completed write, and seal the open batch if possible."""
         self._advance(now)
 
@@ -269,7 +269,7 @@ class Leading:
         nodes = {member.node for member in required}
         return required | {member for member in self.peers if member.node in nodes}
 
-    def _advance(self, now: Instant) -> None:
+    def _advance(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).
 
         Nothing commits until the current register is durable on this node. Otherwise, commits made under it could be
@@ -287,7 +287,7 @@ class Leading:
                 if flight.answers:
                     self._waiting -= len(flight.answers)
                     held_by = self.copies_of(flight.batch.last_seq)
-                    node.out.append(Answers(flight.batch, held_by, flight.answers, flight.sealed_us))
+                    node.out.append(SendAnswers(flight.batch, held_by, flight.answers, flight.sealed_us))
             node.chain.release(point)
             if not self.opened and point >= self._opening_seq:
                 self.opened = True
@@ -298,11 +298,11 @@ class Leading:
     def _release_reads(self, now_us: int) -> None:
         if not self.reads or self.reads[0].needs_seq > self.node.commit_seq or not self.may_read(now_us):
             return
-        answers: list[Answer] = []
+        answers: list[ClientAnswer] = []
         while self.reads and self.reads[0].needs_seq <= self.node.commit_seq:
             answers.append(self.reads.popleft().answer)
         self._waiting -= len(answers)
-        self.node.out.append(Answers(None, self.copies_of(self.node.commit_seq), answers))
+        self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
 
     def may_read(self, now_us: int) -> bool:
         """Return whether reads are safe: this is the only required member, or all others' leases are valid (R7)."""
@@ -316,7 +316,7 @@ class Leading:
 
     # -- messages from backups
 
-    def _hear(self, member: Member) -> Peer | None:
+    def _hear(self, member: Member) -> PeerProgress | None:
         """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
 
         If a node uses a different incarnation from the in-sync one, its disk was replaced, since an older disk could
@@ -330,7 +330,7 @@ class Leading:
                 node.ignore("too many members")
                 return None
             self._forget_oldest_of(member.node)
-            peer = self.peers[member] = Peer()
+            peer = self.peers[member] = PeerProgress()
             self._replaced |= {
                 old for old in node.register.in_sync if old.node == member.node and old not in (member, node.me)
             }
@@ -348,14 +348,14 @@ class Leading:
         if len(extra) >= DISKS_HEARD_MAX:
             del self.peers[extra[0]]
 
-    def on_ack(self, ack: Ack, now: Instant) -> None:
+    def on_ack(self, ack: Ack, now: ClockReading) -> None:
         """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
         peer = self._hear(ack.member)
         if peer is not None and self._count(ack.member, peer, ack.durable_seq, ack.hash):
             self._consider_pending(ack.member, now.boot_us)
             self._advance(now)
 
-    def on_beacon_ack(self, ack: BeaconAck, now: Instant) -> None:
+    def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
         """Record a member's progress and renew its lease, measured from the time the beacon was sent (R7)."""
         if ack.sent_us > now.boot_us:
             self.node.ignore("acknowledged a beacon of the future")
@@ -370,7 +370,7 @@ class Leading:
         self._consider_pending(ack.member, now.boot_us)
         self._advance(now)
 
-    def _count(self, member: Member, peer: Peer, durable_seq: int, hash_: bytes) -> bool:
+    def _count(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
         if durable_seq <= peer.durable_seq:
             return False
         if self.node.chain.hash_at(durable_seq) != hash_:
@@ -406,7 +406,7 @@ class Leading:
 
     # -- handover (R11)
 
-    def leave(self, now: Instant) -> None:
+    def leave(self, now: ClockReading) -> None:
         """Start a handover: stop accepting requests, finish those in flight, then find a fully caught-up backup."""
         self.leaves = True
         self._seek_heir(now)
@@ -420,7 +420,7 @@ class Leading:
     def _is_quiet(self) -> bool:
         return not self.flights and not self.reads and self.open_batch is None
 
-    def _seek_heir(self, now: Instant) -> None:
+    def _seek_heir(self, now: ClockReading) -> None:
         """Once a handover has drained all requests, send a beacon to find a successor.
 
         Earlier acknowledgements do not count, because the backup's disk may have lost data since.
@@ -495,7 +495,7 @@ class Leading:
         peer = self.peers[member]
         return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
 
-    def on_register(self, register: Register, now: Instant) -> None:
+    def on_register(self, register: Register, now: ClockReading) -> None:
         """Start the next epoch after this node's compare-and-swap succeeded, keeping waiting requests (R6b)."""
         node = self.node
         assert node.register is not None and register.author == node.life and register.epoch == node.epoch + 1
@@ -508,7 +508,7 @@ class Leading:
             self._seal(now)
         self._start_epoch(now, cause, 0, 0, 0)
 
-    def _start_epoch(self, now: Instant, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
+    def _start_epoch(self, now: ClockReading, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
         node = self.node
         assert node.register is not None and self.open_batch is None
         self.peers = {}
@@ -529,7 +529,7 @@ class Leading:
 
     # -- time
 
-    def _ts(self, now: Instant) -> int:
+    def _ts(self, now: ClockReading) -> int:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _stalled_for(self, now_us: int) -> int:
@@ -541,13 +541,13 @@ class Leading:
         stalled_us = now_us - max(stalled_since_us, self._stall_counted_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
-    def _owe(self, extension_us: int, now: Instant) -> None:
+    def _owe(self, extension_us: int, now: ClockReading) -> None:
         """Schedule an extension of all deadlines by `extension_us`, to be recorded before the next expiry (R13)."""
         if extension_us:
             self._pending_extension_us += extension_us
             self._stall_counted_us = now.boot_us
 
-    def _emit_beacon(self, now: Instant) -> None:
+    def _emit_beacon(self, now: ClockReading) -> None:
         """Send a beacon, unless the disk is stalled (R9).
 
         Members cannot acknowledge beacons that were not sent, so a stall restarts their timeouts. Otherwise the primary
@@ -561,9 +561,9 @@ class Leading:
             return
         head = node.chain.head
         ts_us = self._ts(now)
-        node.out.append(Emit(Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)))
+        node.out.append(EmitBeacon(Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)))
 
-    def _expiry_due(self, now: Instant) -> bool:
+    def _expiry_due(self, now: ClockReading) -> bool:
         deadline = self.node.fold.next_deadline()
         return deadline is not None and deadline <= self._ts(now) and self._may_expire(now.boot_us)
 
@@ -576,7 +576,7 @@ class Leading:
         is_idle = self.opened and self.open_batch is None and not self.flights
         return is_idle and not self.leaves and not self._stalled_for(now_us)
 
-    def tick(self, now: Instant) -> None:
+    def tick(self, now: ClockReading) -> None:
         """Run timed work: expiries, beacons, in-sync set changes, and reads that were waiting for a lease."""
         self._wake(now)
         if self._expiry_due(now):
@@ -590,7 +590,7 @@ class Leading:
             self.node.pass_log_time(self._ts(now))
             self.node.save_commit_if_idle(now.boot_us)
 
-    def _wake(self, now: Instant) -> None:
+    def _wake(self, now: ClockReading) -> None:
         """Detect that the process was paused, and compensate for it.
 
         No messages could be read during the pause, so restart the members' timeouts (R3) and extend the deadlines

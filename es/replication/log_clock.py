@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 
 CLOCK_JUMP_US = 1_000_000
 """A wall clock change of more than this, relative to the boot clock, is reported as a jump."""
@@ -19,11 +19,11 @@ class LogClock:
     wall_offset_us: int
 
     @classmethod
-    def start(cls, last_ts_us: int, now: Instant) -> LogClock:
+    def start(cls, last_ts_us: int, now: ClockReading) -> LogClock:
         """Return a clock anchored at the wall clock time, or just after `last_ts_us` if that is later."""
         return cls(now.boot_us, max(last_ts_us + 1, now.wall_us), now.wall_us - now.boot_us)
 
-    def ts_us(self, now: Instant) -> int:
+    def ts_us(self, now: ClockReading) -> int:
         """Return the log time at `now`."""
         return self.anchor_ts_us + now.boot_us - self.anchor_boot_us
 
@@ -31,7 +31,7 @@ class LogClock:
         """Return the boot time that corresponds to log time `ts_us`."""
         return ts_us - self.anchor_ts_us + self.anchor_boot_us
 
-    def jump_us(self, now: Instant) -> int:
+    def jump_us(self, now: ClockReading) -> int:
         """Return how far the wall clock has jumped since the last reported jump, or 0 if within CLOCK_JUMP_US."""
         jump = now.wall_us - now.boot_us - self.wall_offset_us
         if abs(jump) <= CLOCK_JUMP_US:

@@ -25,9 +25,9 @@ from es.machine import Machine, UnknownEvent
 from es.replication.data_node import DataNode
 from es.replication.effects import Effect, Halt, Refusal, RoleChanged
 from es.replication.fold import Fold
-from es.replication.following import Following
-from es.replication.instant import Instant
-from es.replication.leading import Leading
+from es.replication.following import BackupRole
+from es.replication.instant import ClockReading
+from es.replication.leading import PrimaryRole
 from es.replication.messages import (
     Ack,
     Batches,
@@ -77,22 +77,22 @@ class Promotion(NamedTuple):
 class Replica:
     """The protocol state machine of one data node. It never reads a clock; callers pass the time as `now`."""
 
-    _leads_by: Callable[[DataNode, Instant, str, int, int], Leading] = Leading
-    _follows_by: Callable[[DataNode, int], Following] = Following
+    _leads_by: Callable[[DataNode, ClockReading, str, int, int], PrimaryRole] = PrimaryRole
+    _follows_by: Callable[[DataNode, int], BackupRole] = BackupRole
 
     def __init__(
         self,
         log: EventLog,
         machines: Sequence[Machine],
         timing: Timing,
-        now: Instant,
+        now: ClockReading,
         begin: Callable[[], Fold] | None = None,
     ) -> None:
         """Start as a backup. `begin` returns the initial application state, as in `DataNode`."""
         self.node = DataNode(log, machines, timing, now, begin)
         self.role = Role.FOLLOWING
-        self.leading: Leading | None = None
-        self.following: Following | None = self._follows_by(self.node, now.boot_us)
+        self.leading: PrimaryRole | None = None
+        self.following: BackupRole | None = self._follows_by(self.node, now.boot_us)
         self.started_us, self.started_wall_us = now
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
         self._unanswered_heartbeats = 0
@@ -126,7 +126,7 @@ class Replica:
         following = self.following
         return 0 if following is None else max(0, following.primary_head_seq - self.node.chain.head.seq)
 
-    def lag_us(self, now: Instant) -> int:
+    def lag_us(self, now: ClockReading) -> int:
         """Return how long this node has been behind the primary, or 0 if it is caught up or is the primary."""
         following = self.following
         return 0 if following is None or self.lag_events == 0 else max(0, now.boot_us - following.level_us)
@@ -136,12 +136,12 @@ class Replica:
         """Whether the external engine (`es.engine`) is responding, or None if the cluster does not use one."""
         return None
 
-    def is_in_sync(self, now: Instant) -> bool:
+    def is_in_sync(self, now: ClockReading) -> bool:
         """Return whether this node is in the in-sync set, and so eligible to become primary."""
         register = self.node.register
         return register is not None and self.node.me in register.in_sync
 
-    def uncommitted_us(self, now: Instant) -> int:
+    def uncommitted_us(self, now: ClockReading) -> int:
         """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.
 
         This method may be called from any thread.
@@ -152,7 +152,7 @@ class Replica:
         except IndexError:
             return 0
 
-    def waits_for(self, now: Instant) -> str | None:
+    def waits_for(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this node cannot make progress, or None if it can.
 
         A node is blocked if it is a backup without a live primary, or a primary that cannot commit.
@@ -174,7 +174,7 @@ class Replica:
             return "the register counts in another data directory of this node: this one was made anew and may not lead"
         return f"only what is in sync may lead, and that is {' and '.join(names)}: bring it back"
 
-    def _missing_copy(self, now: Instant) -> str | None:
+    def _missing_copy(self, now: ClockReading) -> str | None:
         """Return an explanation if commits wait for a member that the unreachable witness cannot remove (R3)."""
         node = self.node
         assert node.register is not None
@@ -194,18 +194,18 @@ class Replica:
         """Whether this node has won the epoch but is still applying its log before it can act as primary."""
         return self.role is Role.OPENING and self.leading is None
 
-    def speaks(self, now: Instant) -> bool:
+    def speaks(self, now: ClockReading) -> bool:
         """Return whether this node may send heartbeats. It may not while halted or while its disk is stalled (R9)."""
         return self.role is not Role.HALTED and not self.node.stalled(now.boot_us)
 
-    def deadline(self, now: Instant) -> int:
+    def deadline(self, now: ClockReading) -> int:
         """Return the latest boot time (µs) at which `tick` must be called."""
         due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
         return now.boot_us if self.node.lagging or self._opening else due_us
 
     # -- inputs
 
-    def submit(self, waiter: Any, application: str, command: Any, now: Instant) -> Refusal | Any | None:
+    def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
         """Submit a client's request.
 
         Return None if the reply will follow as an effect; it never does if this node loses the primary role first. Any
@@ -217,14 +217,14 @@ class Replica:
             return Refusal("NOT_ACTIVE", leader)
         return self.leading.submit(waiter, application, command, now)
 
-    def flush(self, now: Instant) -> list[Effect]:
+    def flush(self, now: ClockReading) -> list[Effect]:
         """Seal the submitted requests into a batch if possible. Call this at the end of each loop iteration."""
         if self.leading is not None and self.leading.open_batch is not None:
             self.leading.flush(now)
         return self._effects() if self.node.out else []
 
-    def persisted(self, serial: int, now: Instant) -> list[Effect]:
-        """Handle the completion of every `Persist` effect up to `serial`."""
+    def persisted(self, serial: int, now: ClockReading) -> list[Effect]:
+        """Handle the completion of every `PersistWrite` effect up to `serial`."""
         self.node.persisted(serial)
         if self.role is Role.PROMISING and serial >= self._promise_serial:
             self._claim("the promise is durable", now)
@@ -238,7 +238,7 @@ class Replica:
             self._halt_at(error)
         return self._effects()
 
-    def leave(self, now: Instant, *, ends: bool = False) -> list[Effect]:
+    def leave(self, now: ClockReading, *, ends: bool = False) -> list[Effect]:
         """Start a graceful handover or shutdown.
 
         A primary hands over to a backup (R11). If `ends` is true, the process is about to exit, and a backup tells the
@@ -257,20 +257,20 @@ class Replica:
             self._tell_leaving(following.primary)
         return self._effects()
 
-    def has_left(self, now: Instant) -> bool:
+    def has_left(self, now: ClockReading) -> bool:
         """Return whether `leave` has finished: a later epoch has started, it timed out, or there was nothing to do."""
         until_us = self._leaves_until_us
         left_epoch = self._left_epoch
         is_replaced = self.leading is None and left_epoch is not None and self.node.epoch > left_epoch
         return until_us is None or now.boot_us >= until_us or is_replaced
 
-    def stop(self, now: Instant) -> list[Effect]:
+    def stop(self, now: ClockReading) -> list[Effect]:
         """Persist the commit point before a clean exit, so that readers of the log see all committed events."""
         if self.role is not Role.HALTED:
             self.node.save_commit(now.boot_us)
         return self._effects()
 
-    def step(self, message: Message, sender: str, now: Instant) -> list[Effect]:
+    def step(self, message: Message, sender: str, now: ClockReading) -> list[Effect]:
         """Handle a message from node `sender` or from WITNESS. Invalid or stale messages are counted and ignored."""
         if self.role is Role.HALTED:
             return []
@@ -282,7 +282,7 @@ class Replica:
             self._halt_at(error)
         return self._effects()
 
-    def tick(self, now: Instant) -> list[Effect]:
+    def tick(self, now: ClockReading) -> list[Effect]:
         """Run timed work: heartbeats, the current role's timers, and takeover if the primary is silent."""
         if self.role is Role.HALTED:
             return []
@@ -305,7 +305,7 @@ class Replica:
 
     # -- messages
 
-    def _dispatch(self, message: Message, sender: str, now: Instant) -> None:
+    def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
         match message:
             case Registered(register):
                 if self._ours(register.cluster_id):
@@ -347,7 +347,7 @@ class Replica:
             return False
         return True
 
-    def _follows(self, epoch: int, sender: str) -> Following | None:
+    def _follows(self, epoch: int, sender: str) -> BackupRole | None:
         """Return the backup role if a message from `sender` in `epoch` should be accepted, or None.
 
         Only the current epoch's primary is accepted. Messages from an epoch below `promised` are ignored, including
@@ -365,7 +365,7 @@ class Replica:
             return self.following
         return None
 
-    def _leads(self, epoch: int) -> Leading | None:
+    def _leads(self, epoch: int) -> PrimaryRole | None:
         """Return the primary role if this node leads `epoch`, or None. Acknowledgements count only in their epoch (R1).
         """
         if self.leading is None:
@@ -376,7 +376,7 @@ class Replica:
             return self.leading
         return None
 
-    def _on_follower(self, leading: Leading, message: Message, now: Instant) -> None:
+    def _on_follower(self, leading: PrimaryRole, message: Message, now: ClockReading) -> None:
         match message:
             case Ack():
                 leading.on_ack(message, now)
@@ -387,7 +387,7 @@ class Replica:
         self._serve()
         self._hand_over(now)
 
-    def _on_beacon(self, beacon: Beacon, sender: str, now: Instant) -> None:
+    def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
         node, register = self.node, beacon.register
         if sender != register.primary.node:
             node.ignore("not from the primary")
@@ -412,7 +412,7 @@ class Replica:
             self._beat_if_due(now)
             self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
 
-    def _believes(self, sender: str, now: Instant) -> bool:
+    def _believes(self, sender: str, now: ClockReading) -> bool:
         """Return whether to accept the claim of `sender` to lead a newer epoch without asking the witness (R15).
 
         This is allowed only while the witness is silent. A backup then trusts its current primary, or any node if that
@@ -437,7 +437,7 @@ class Replica:
 
     # -- handover and shutdown
 
-    def _hand_over(self, now: Instant) -> None:
+    def _hand_over(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
         Cancel the handover if it has not completed within `lease`, or if no other member is in sync.
@@ -453,7 +453,7 @@ class Replica:
             self._left_epoch = node.epoch
             node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
-    def _step_down(self, heir: str, now: Instant) -> None:
+    def _step_down(self, heir: str, now: ClockReading) -> None:
         """Stop leading, then notify the successor. The order matters: it does not wait for leases to expire (R11)."""
         node = self.node
         self._move("the lead was handed over")
@@ -462,7 +462,7 @@ class Replica:
         self.following = self._follows_by(node, now.boot_us)
         self._tell_leaving(heir)
 
-    def _awaits_heir(self, now: Instant) -> bool:
+    def _awaits_heir(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
 
         Meanwhile it sends no heartbeats, so the witness considers it silent. It may reclaim the primary role after
@@ -479,7 +479,7 @@ class Replica:
         node.tell(to, Leaving(node.cluster_id, node.epoch, node.me))
         node.has_left = self._ends
 
-    def _on_leaving(self, leaving: Leaving, sender: str, now: Instant) -> None:
+    def _on_leaving(self, leaving: Leaving, sender: str, now: ClockReading) -> None:
         """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
         node = self.node
         if leaving.member.node != sender:
@@ -493,7 +493,7 @@ class Replica:
 
     # -- leader election
 
-    def _beat_if_due(self, now: Instant) -> None:
+    def _beat_if_due(self, now: ClockReading) -> None:
         """Send a heartbeat if one is due. Heartbeats share the beacons' wake-ups instead of having their own timer."""
         timing = self.node.timing
         if now.boot_us < self._next_heartbeat_us:
@@ -504,19 +504,19 @@ class Replica:
             self._unanswered_heartbeats += 1
             self._beat(now)
 
-    def _beat(self, now: Instant) -> None:
+    def _beat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current register."""
         if self.speaks(now):
             self.node.tell_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
 
-    def _hint(self, epoch: int, now: Instant) -> None:
+    def _hint(self, epoch: int, now: ClockReading) -> None:
         """Query the witness immediately when a peer reports a newer epoch, at most once per heartbeat interval (R15).
         """
         if epoch > self.node.epoch and not self._hinted:
             self._hinted = True
             self._beat(now)
 
-    def _on_registered(self, registered: Registered, now: Instant) -> None:
+    def _on_registered(self, registered: Registered, now: ClockReading) -> None:
         node = self.node
         is_first = node.witness_said_us is None
         register, known = registered.register, node.register
@@ -531,7 +531,7 @@ class Replica:
         if is_first:
             self._seek(now)
 
-    def _learn(self, register: Register, now: Instant) -> None:
+    def _learn(self, register: Register, now: ClockReading) -> None:
         """Adopt `register` if it is newer, and switch to the role that it implies."""
         node = self.node
         if register.epoch <= node.epoch:
@@ -552,7 +552,7 @@ class Replica:
             node.adopt(register, now.boot_us)
             self.following = self._follows_by(node, now.boot_us)
 
-    def _seek(self, now: Instant) -> None:
+    def _seek(self, now: ClockReading) -> None:
         """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
         node, now_us, following = self.node, now.boot_us, self.following
         register = node.register
@@ -573,7 +573,7 @@ class Replica:
             self._prevote_sent_us = now_us
             self.node.tell_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
-    def _on_granted(self, granted: Granted, now: Instant) -> None:
+    def _on_granted(self, granted: Granted, now: ClockReading) -> None:
         node, following = self.node, self.following
         fits = granted.member == node.me and granted.epoch == node.epoch and node.witness_said_us is not None
         if self.role is not Role.FOLLOWING or following is None or not fits:
@@ -591,7 +591,7 @@ class Replica:
         self._promise_serial = node.promise(node.epoch + 1, now.boot_us)
         self._move("the witness granted the prevote")
 
-    def _claim(self, reason: str, now: Instant) -> None:
+    def _claim(self, reason: str, now: ClockReading) -> None:
         self._move(reason)
         self._claim_sent_us = -(1 << 62)
         self._send_claim(now.boot_us)
@@ -606,7 +606,7 @@ class Replica:
             self._claim_sent_us = now_us
             node.swap(node.me, members(node.me))
 
-    def _open(self, now: Instant) -> None:
+    def _open(self, now: ClockReading) -> None:
         """Start acting as primary once the whole local log, including uncommitted batches, has been applied (R5)."""
         node = self.node
         if self.leading is None and node.fold_up_to(node.chain.head.seq):

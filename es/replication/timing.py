@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 
-class Order(NamedTuple):
+class IntervalConstraint(NamedTuple):
     """The constraint that interval `lesser` is shorter than `greater`, or equal to it if `equal_allowed`.
 
     The interval names have no unit suffix.
@@ -22,12 +22,12 @@ class Order(NamedTuple):
 
 
 ORDERS = (
-    Order("beacon", "lease"),
-    Order("lease", "grace"),
-    Order("beacon", "shrink"),
-    Order("beacon", "stall"),
-    Order("shrink", "grace", equal_allowed=True),
-    Order("stall", "grace"),
+    IntervalConstraint("beacon", "lease"),
+    IntervalConstraint("lease", "grace"),
+    IntervalConstraint("beacon", "shrink"),
+    IntervalConstraint("beacon", "stall"),
+    IntervalConstraint("shrink", "grace", equal_allowed=True),
+    IntervalConstraint("stall", "grace"),
 )
 """The constraints that every timing configuration must satisfy, in any unit."""
 

@@ -5,7 +5,7 @@ The register holds the epoch, the primary and the in-sync members. The witness s
     witness = Witness(stored_register, timing, now_us, names)
     for effect in witness.step(message, now_us): ...
 
-The shell must make a `Save` durable before it carries out later effects, and must end the process on `Halt`.
+The shell must make a `SaveRegister` durable before it carries out later effects, and must end the process on `Halt`.
 """
 
 from __future__ import annotations
@@ -45,21 +45,21 @@ WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
 
 
 @dataclass(slots=True, frozen=True)
-class Save:
+class SaveRegister:
     """Store the register durably, replacing the old one."""
 
     register: Register
 
 
 @dataclass(slots=True, frozen=True)
-class Reply:
+class SendReply:
     """Send `message` to the requesting node."""
 
     node: str
     message: Message
 
 
-WitnessEffect: TypeAlias = Save | Reply | Halt
+WitnessEffect: TypeAlias = SaveRegister | SendReply | Halt
 
 
 class Witness:
@@ -97,7 +97,7 @@ class Witness:
         elif isinstance(message, Leaving) and message.epoch == register.epoch and message.member in self.heard_us:
             self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
         assert self.register is not None
-        return [*effects, Reply(message.member.node, Registered(self.register, now_us))]
+        return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
 
     def _hear(self, member: Member, now_us: int) -> None:
         """Record when `member` was last seen. Only members in the register are tracked, which bounds the table."""
@@ -118,7 +118,7 @@ class Witness:
         )  # fmt: skip
         if refusal is not None:
             return self._ignore(refusal)
-        return [Reply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
+        return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
     def _lives(self, primary: Member, now_us: int) -> bool:
         """Return whether the primary may be alive. After a restart, the witness assumes so for `grace`."""
@@ -154,7 +154,7 @@ class Witness:
             swap.author,
         )
         self.changes += 1
-        return [Save(self.register)]
+        return [SaveRegister(self.register)]
 
     def _ignore(self, why: WitnessWhy) -> list[WitnessEffect]:
         self.ignored[why] += 1
@@ -174,27 +174,27 @@ def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSw
     )
 
 
-class Known(NamedTuple):
+class KnownRegisters(NamedTuple):
     """The registers stored on a data node's disk: the last one adopted, and the last one proposed to add a member."""
 
     register: Register | None
     proposed: Register | None
 
 
-def known_by(log: EventLog) -> tuple[Member, Known]:
+def known_by(log: EventLog) -> tuple[Member, KnownRegisters]:
     """Return the member that owns `log`, and the registers stored in it."""
     records = (log.record(name) for name in (REGISTER, PROPOSED))
-    known = Known(*(None if record is None else unpack_register(record) for record in records))
+    known = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
     return Member(log.identity.node, log.identity.incarnation), known
 
 
-def newest_known(known: Iterable[Known]) -> Register | None:
+def newest_known(known: Iterable[KnownRegisters]) -> Register | None:
     """Return the adopted register with the highest epoch among `known`, or None."""
     registers = (disk.register for disk in known if disk.register is not None)
     return max(registers, key=lambda register: register.epoch, default=None)
 
 
-def may_have_changed(known: Collection[Known]) -> set[Member]:
+def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
     """Return the members that could have replaced the newest known register (R10).
 
     These are its in-sync members, plus those of any proposed register with a higher epoch.

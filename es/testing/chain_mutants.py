@@ -6,55 +6,55 @@ See `es.testing.mutants` for how mutants are applied.
 from __future__ import annotations
 
 from es.codec import Batch
-from es.replication.chain import Chain
+from es.replication.chain import BatchChain
 from es.replication.data_node import DataNode
 from es.replication.fold import Fold
-from es.replication.following import Following
-from es.replication.instant import Instant
-from es.replication.leading import Leading, Peer
+from es.replication.following import BackupRole
+from es.replication.instant import ClockReading
+from es.replication.leading import PeerProgress, PrimaryRole
 from es.replication.messages import Ack, Beacon, Fetch, Member, Mismatch
 from es.replication.replica import Replica
 from es.testing.mutants import Mutant
 
-_on_beacon = Following.on_beacon
-_on_mismatch = Following.on_mismatch
-_count = Leading._count
-_extend = Following._extend
-_on_fetch = Leading.on_fetch
+_on_beacon = BackupRole.on_beacon
+_on_mismatch = BackupRole.on_mismatch
+_count = PrimaryRole._count
+_extend = BackupRole._extend
+_on_fetch = PrimaryRole.on_fetch
 
 
 def _follow_any_epoch(
     self: Replica,
     epoch: int,  # noqa: ARG001 - matches the patched signature
     sender: str,  # noqa: ARG001 - matches the patched signature
-) -> Following | None:
+) -> BackupRole | None:
     return self.following if self.following is not None and self.following.primary is not None else None
 
 
-def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: Instant) -> None:
+def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: ClockReading) -> None:
     self._learn(beacon.register, now)
     if (following := self._follows(beacon.register.epoch, sender)) is not None:
         following.on_beacon(beacon, now.boot_us)
 
 
-def _count_any_epoch(self: Replica, epoch: int) -> Leading | None:  # noqa: ARG001 - matches the patched signature
+def _count_any_epoch(self: Replica, epoch: int) -> PrimaryRole | None:  # noqa: ARG001 - matches the patched signature
     return self.leading
 
 
-def _match_by_number(self: Following, beacon: Beacon, now_us: int) -> None:
+def _match_by_number(self: BackupRole, beacon: Beacon, now_us: int) -> None:
     head = self.node.chain.head
     _on_beacon(self, beacon._replace(head_hash=head.hash) if beacon.head_seq == head.seq else beacon, now_us)
 
 
-def _count_by_number(self: Leading, member: Member, peer: Peer, durable_seq: int, hash_: bytes) -> bool:
+def _count_by_number(self: PrimaryRole, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
     return _count(self, member, peer, durable_seq, self.node.chain.hash_at(durable_seq) or hash_)
 
 
-def _take_late_mismatch(self: Following, answer: Mismatch, now_us: int) -> None:
+def _take_late_mismatch(self: BackupRole, answer: Mismatch, now_us: int) -> None:
     _on_mismatch(self, answer._replace(asked_hash=self._asked.hash), now_us)
 
 
-def _ending_at_as_logged(self: Chain, seq: int) -> Batch | None:
+def _ending_at_as_logged(self: BatchChain, seq: int) -> Batch | None:
     batch = self._ends.get(seq) or self.log.batch_at(seq)
     return batch if batch is not None and batch.last_seq == seq else None
 
@@ -63,19 +63,19 @@ def _truncate_chain_only(self: DataNode, seq: int) -> None:
     self.chain.truncate_after(seq)
 
 
-def _acknowledge_early(self: Following, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
+def _acknowledge_early(self: BackupRole, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
     _extend(self, batches, now_us, truncate_after)
     assert self.primary is not None
     node = self.node
     node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, node.chain.head.seq, node.chain.head.hash))
 
 
-def _acknowledgeable_undurable(self: Following) -> tuple[int, bytes]:
+def _acknowledgeable_undurable(self: BackupRole) -> tuple[int, bytes]:
     end = self.matched
     return (end.seq, end.hash) if end is not None else (0, self.node.chain.hash_at(0) or b"")
 
 
-def _repair_silently(self: Leading, fetch: Fetch) -> None:
+def _repair_silently(self: PrimaryRole, fetch: Fetch) -> None:
     self._once_durable.pop(fetch.member, None)
     _on_fetch(self, fetch)
 
@@ -89,7 +89,7 @@ def _apply_part(self: Fold, batch: Batch) -> None:
 CHAIN_MUTANTS: dict[str, Mutant] = {
     "acknowledgement before fsync": Mutant(
         "R2", "a backup acknowledges batches before they are durable",
-        ((Following, "_extend", _acknowledge_early), (Following, "_acknowledgeable", _acknowledgeable_undurable)),
+        ((BackupRole, "_extend", _acknowledge_early), (BackupRole, "_acknowledgeable", _acknowledgeable_undurable)),
     ),
     "no epoch fence": Mutant(
         "R2", "frames and beacons from an older epoch are accepted",
@@ -97,23 +97,23 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     ),
     "hash not checked": Mutant(
         "R2", "chains are compared by sequence number alone",
-        ((Following, "on_beacon", _match_by_number), (Leading, "_count", _count_by_number)),
+        ((BackupRole, "on_beacon", _match_by_number), (PrimaryRole, "_count", _count_by_number)),
     ),
     "forgetful disk mended": Mutant(
         "R2", "a backup that lost acknowledged batches is silently repaired and stays in sync",
-        ((Leading, "on_fetch", _repair_silently),),
+        ((PrimaryRole, "on_fetch", _repair_silently),),
     ),
     "acknowledgement of any epoch": Mutant(
         "R1", "acknowledgements are matched by sequence number alone, regardless of their epoch",
-        ((Replica, "_leads", _count_any_epoch), (Leading, "_count", _count_by_number)),
+        ((Replica, "_leads", _count_any_epoch), (PrimaryRole, "_count", _count_by_number)),
     ),
     "late repair answer": Mutant(
         "R8", "a reply to an earlier fetch is accepted for the current one",
-        ((Following, "on_mismatch", _take_late_mismatch),),
+        ((BackupRole, "on_mismatch", _take_late_mismatch),),
     ),
     "cut batch read from the log": Mutant(
         "R8", "truncated batches remain visible until the truncation is durable",
-        ((Chain, "_batch_ending_at", _ending_at_as_logged),),
+        ((BatchChain, "_batch_ending_at", _ending_at_as_logged),),
     ),
     "write counted beyond a cut": Mutant(
         "R8", "a write issued before a truncation marks positions after it as durable",

@@ -17,7 +17,7 @@ from es.replication.history import check_history
 from es.replication.replica import Replica
 
 
-class Violation(AssertionError):
+class InvariantViolation(AssertionError):
     """An invariant was violated. `name` identifies it: I1 to I9, a rule number or a label such as `liveness`."""
 
     def __init__(self, name: str, what: str) -> None:
@@ -25,8 +25,8 @@ class Violation(AssertionError):
         self.name = name
 
 
-class Checker:
-    """Observe one simulated cluster and raise `Violation` when an invariant is broken."""
+class InvariantChecker:
+    """Observe one simulated cluster and raise `InvariantViolation` when an invariant is broken."""
 
     def __init__(self) -> None:
         self.primary_of: dict[int, str] = {}
@@ -46,7 +46,7 @@ class Checker:
         """Check that a node's promised epoch never drops below its durable promise, even across restarts (I3)."""
         floor = self.promised_of.get(node, 0)
         if promised < floor:
-            raise Violation("I3", f"{node} follows epoch {promised} after it promised {floor}")
+            raise InvariantViolation("I3", f"{node} follows epoch {promised} after it promised {floor}")
 
     def on_durable_promise(self, node: str, promised: int) -> None:
         """Record that a node's promised epoch is durable."""
@@ -59,15 +59,17 @@ class Checker:
     def on_repair(self, node: str, after_seq: int) -> None:
         """Check that a node that lost acknowledged events is detected instead of silently repaired (R2)."""
         if after_seq < self.counted_on.get(node, 0):
-            raise Violation("R2", f"{node} lost committed events after seq {after_seq} and was silently repaired")
+            raise InvariantViolation(
+                "R2", f"{node} lost committed events after seq {after_seq} and was silently repaired"
+            )
 
     def on_primary(self, node: str, epoch: int, replica: Replica) -> None:
         """Check that an epoch has only one primary (I1) and that the new primary has all committed batches (I4)."""
         if self.primary_of.setdefault(epoch, node) != node:
-            raise Violation("I1", f"{self.primary_of[epoch]} and {node} both lead epoch {epoch}")
+            raise InvariantViolation("I1", f"{self.primary_of[epoch]} and {node} both lead epoch {epoch}")
         seq = self.committed_seq  # in a hash chain, the last committed batch covers all earlier ones
         if self.committed and replica.node.chain.hash_at(seq) != self.committed[seq].hash:
-            raise Violation("I4", f"{node} leads epoch {epoch} without committed seq {seq}")
+            raise InvariantViolation("I4", f"{node} leads epoch {epoch} without committed seq {seq}")
 
     def on_batch(self, batch: Batch, read_us: int) -> None:
         """Check that (epoch, seq) always identifies the same batch (I2), and record when the batch was created.
@@ -77,7 +79,7 @@ class Checker:
         """
         self.born_us.setdefault(batch.hash, read_us)
         if self.born.setdefault((batch.epoch, batch.first_seq), batch.hash) != batch.hash:
-            raise Violation("I2", f"two different batches have epoch {batch.epoch} and seq {batch.first_seq}")
+            raise InvariantViolation("I2", f"two different batches have epoch {batch.epoch} and seq {batch.first_seq}")
 
     def on_committed(self, node: str, batches: Iterable[Batch]) -> None:
         """Check that all servers commit the same history (I2, I4)."""
@@ -86,16 +88,16 @@ class Checker:
             self.committed.setdefault(last_seq, batch)
             self.committed_seq = max(self.committed_seq, last_seq)
             if self._committed_from.setdefault(batch.first_seq, batch.hash) != batch.hash:
-                raise Violation("I4", f"{node} committed a different batch at seq {batch.first_seq}")
+                raise InvariantViolation("I4", f"{node} committed a different batch at seq {batch.first_seq}")
 
     def on_answer(self, seq: int | None, hash_: bytes | None) -> None:
         """Check that a reply refers to a batch in the log, and always to the same one (I5)."""
         if seq is None:
             return
         if hash_ is None:
-            raise Violation("I5", f"seq {seq} was acknowledged but is not in the log")
+            raise InvariantViolation("I5", f"seq {seq} was acknowledged but is not in the log")
         if self.promises.setdefault(seq, hash_) != hash_:
-            raise Violation("I5", f"seq {seq} was acknowledged with two hashes")
+            raise InvariantViolation("I5", f"seq {seq} was acknowledged with two hashes")
         self.acknowledged_seq = max(self.acknowledged_seq, seq)
 
     def on_copies(self, node: str, copies: int, needed: int, holders: int) -> None:
@@ -104,35 +106,39 @@ class Checker:
         It must be at least the `needed` count and at most the number of disks that really hold the batch.
         """
         if not needed <= copies <= holders:
-            raise Violation("I5", f"{node} reported {copies} copies; {needed} are required and {holders} exist")
+            raise InvariantViolation(
+                "I5", f"{node} reported {copies} copies; {needed} are required and {holders} exist"
+            )
 
     def on_read(self, node: str, commit_seq: int) -> None:
         """Check that a read is not served from a state older than an acknowledged write (I6)."""
         if commit_seq < self.acknowledged_seq:
-            raise Violation("I6", f"{node} read at {commit_seq} after {self.acknowledged_seq} was acknowledged")
+            raise InvariantViolation(
+                "I6", f"{node} read at {commit_seq} after {self.acknowledged_seq} was acknowledged"
+            )
 
     def on_process_end(self, node: str, replica: Replica) -> None:
         """Check that the node never received a malformed message from a peer."""
         if replica.node.ignored["malformed"]:
-            raise Violation("wire", f"{node} received a malformed message from a peer")
+            raise InvariantViolation("wire", f"{node} received a malformed message from a peer")
 
     def on_end(self, logs: dict[str, EventLog], replicas: dict[str, Replica]) -> None:
         """Check I4, I5, I7, I8 and R13 on the healed cluster at the end of a run."""
         histories = {name: [batch.data for batch in log.batches()] for name, log in logs.items()}
         first, *others = histories.values()
         if any(other != first for other in others):
-            raise Violation("I7", "the logs differ after healing")
+            raise InvariantViolation("I7", "the logs differ after healing")
         log = next(iter(logs.values()))
         for broken in check_history(log.batches()):
-            raise Violation("I1" if broken.rule == "epoch" else "I2", f"seq {broken.seq}: {broken.sentence}")
+            raise InvariantViolation("I1" if broken.rule == "epoch" else "I2", f"seq {broken.seq}: {broken.sentence}")
         hashes = {seq: batch.hash for batch in log.batches() for seq in (batch.last_seq,)}
         for last_seq, batch in self.committed.items():
             if hashes.get(last_seq) != batch.hash:
-                raise Violation("I4", f"committed seq {last_seq} is not in the log")
+                raise InvariantViolation("I4", f"committed seq {last_seq} is not in the log")
         for seq, hash_ in self.promises.items():
             batch_at = log.batch_at(seq)
             if batch_at is None or batch_at.hash != hash_:
-                raise Violation("I5", f"acknowledged seq {seq} is not in the log")
+                raise InvariantViolation("I5", f"acknowledged seq {seq} is not in the log")
         for name, replica in replicas.items():
             self.on_process_end(name, replica)
         self._check_time(log)
@@ -152,7 +158,9 @@ class Checker:
             extended_us += sum(event.by_us for event in events if isinstance(event, OutageExtended))
             passed_us = batch.ts_us - extended_us - number
             if (ahead_us := passed_us - read_us - slowest_us) > 0:
-                raise Violation("R13", f"at seq {batch.first_seq} the log's time is {ahead_us / 1_000} ms ahead")
+                raise InvariantViolation(
+                    "R13", f"at seq {batch.first_seq} the log's time is {ahead_us / 1_000} ms ahead"
+                )
             slowest_us = min(slowest_us, passed_us - before_us)
             before_us = read_us
 
@@ -169,4 +177,4 @@ class Checker:
                 fold.apply(batch)
             for machine in live.machines:
                 if fold.machines[machine].to_plain() != live.machines[machine].to_plain():
-                    raise Violation("I8", f"the state of {name} is not the fold of its log")
+                    raise InvariantViolation("I8", f"the state of {name} is not the fold of its log")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 
 WALL_START_US = 1_700_000_000_000_000
 WALL_SKEW_US_MAX = 3_600_000_000
@@ -27,14 +27,14 @@ class SimulatedClock:
         self._wall_offset_us = WALL_START_US + (skew_us if skewed else 0)
         self._boot_offset_us = 0
         self._read_at_us = NEVER_US
-        self._reading = Instant(0, 0)
+        self._reading = ClockReading(0, 0)
         self.reboot(0)
 
-    def read(self, now_us: int) -> Instant:
+    def read(self, now_us: int) -> ClockReading:
         """Return the reading of both clocks at simulation time `now_us`."""
         if now_us != self._read_at_us:
             self._read_at_us = now_us
-            self._reading = Instant(now_us + self._boot_offset_us, now_us + self._wall_offset_us)
+            self._reading = ClockReading(now_us + self._boot_offset_us, now_us + self._wall_offset_us)
         return self._reading
 
     def jump(self, by_us: int) -> None:

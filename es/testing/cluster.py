@@ -15,15 +15,15 @@ from es.machine import Machine
 from es.replication.data_node import PROMISED
 from es.replication.effects import (
     WITNESS,
-    Answers,
     Committed,
     Effect,
-    Emit,
+    EmitBeacon,
     Halt,
-    Persist,
-    Publish,
+    PersistWrite,
+    PublishFrame,
     RoleChanged,
-    Tell,
+    SendAnswers,
+    SendMessage,
 )
 from es.replication.messages import (
     Ack,
@@ -40,12 +40,12 @@ from es.replication.messages import (
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.replication.transitions import Role
-from es.replication.witness import Save, Witness, WitnessEffect
-from es.testing.checker import Checker, Violation
-from es.testing.disk import SimulatedDisk, StoredLog
+from es.replication.witness import SaveRegister, Witness, WitnessEffect
+from es.testing.checker import InvariantChecker, InvariantViolation
+from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.faults import FaultProfile
-from es.testing.rebuilding import Rebuilding
-from es.testing.world import World, between
+from es.testing.rebuilding import RegisterRebuildChecker
+from es.testing.world import SimulatedWorld, between
 
 CLUSTER_ID = "simulated"
 DISK_US = (200, 4_000)
@@ -53,7 +53,7 @@ PACKED_EVERY = 8
 PEER = {"a": "b", "b": "a"}
 
 
-class Load(Protocol):
+class Workload(Protocol):
     """A workload of simulated clients.
 
     The cluster calls `start` once and `receive` for every reply. The workload sends commands with `cluster.request` and
@@ -62,7 +62,7 @@ class Load(Protocol):
 
     commands: int
 
-    def start(self, cluster: Cluster) -> None: ...
+    def start(self, cluster: SimulatedCluster) -> None: ...
 
     def stop(self) -> None:
         """Stop issuing new commands, but finish those in progress."""
@@ -76,12 +76,12 @@ class Load(Protocol):
         """Handle a reply or a node's refusal (`es.replication.effects.Refusal`)."""
         ...
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Check I9 and the application's other guarantees on the healed cluster."""
         ...
 
 
-class Saving(NamedTuple):
+class PendingRegisterWrite(NamedTuple):
     """A register that the witness is writing to disk, and the time at which the write completes."""
 
     register: Register
@@ -105,7 +105,7 @@ class SimulatedNode:
         """Followers from which this node has received a current-epoch message since it last started."""
 
     @property
-    def log(self) -> StoredLog:
+    def log(self) -> CorruptibleLog:
         """The log on the node's disk."""
         return self.disk.log
 
@@ -120,8 +120,8 @@ class SimulatedNode:
         return Member(self.name, self.disk.log.identity.incarnation)
 
 
-class Cluster(World):
-    """Run data nodes and a witness in a simulated `World`.
+class SimulatedCluster(SimulatedWorld):
+    """Run data nodes and a witness in a simulated `SimulatedWorld`.
 
     A workload that simulates the servers' frontends replaces `on_answers` and `on_committed` when it starts.
     """
@@ -130,7 +130,7 @@ class Cluster(World):
         self,
         seed: int,
         machines: Callable[[], Sequence[Machine]],
-        load: Load,
+        load: Workload,
         timing: Timing,
         faults: FaultProfile,
         servers: Sequence[str] = tuple(PEER),
@@ -139,24 +139,24 @@ class Cluster(World):
         self.timing = timing
         self.machines = machines
         self.load = load
-        self.checker = Checker()
-        self.rebuilding = Rebuilding()
-        self.on_answers: Callable[[SimulatedNode, Answers], None] = self._send_answers
+        self.checker = InvariantChecker()
+        self.rebuilding = RegisterRebuildChecker()
+        self.on_answers: Callable[[SimulatedNode, SendAnswers], None] = self._send_answers
         self.on_committed: Callable[[SimulatedNode, Committed], None] = lambda _node, _committed: None
         self.nodes = {name: SimulatedNode(name) for name in servers}
         self._duties: dict[type[Effect], Callable[[SimulatedNode, Any], None]] = {
-            Persist: self._persist,
-            Publish: self._publish,
-            Emit: self._emit,
-            Tell: self._tell,
-            Answers: self._answer,
+            PersistWrite: self._persist,
+            PublishFrame: self._publish,
+            EmitBeacon: self._emit,
+            SendMessage: self._tell,
+            SendAnswers: self._answer,
             Committed: self._committed,
             RoleChanged: self._role_changed,
             Halt: self._halted,
         }
         in_sync = members(*(node.member for node in self.nodes.values()))
         self.register = Register(CLUSTER_ID, 1, self.nodes[servers[0]].member, in_sync, 1)
-        self._saving: Saving | None = None
+        self._saving: PendingRegisterWrite | None = None
         self._witness_draw = random.Random(f"witness {seed}")
         self.witness: Witness | None = Witness(self.register, timing, self.clock(WITNESS).boot_us, self.nodes)
         for node in self.nodes.values():
@@ -216,7 +216,7 @@ class Cluster(World):
             return message
         arrived = unpack(pack(message))
         if arrived != message:
-            raise Violation("wire", f"{message} was decoded as {arrived}")
+            raise InvariantViolation("wire", f"{message} was decoded as {arrived}")
         return arrived
 
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
@@ -235,20 +235,20 @@ class Cluster(World):
 
     def _apply_witness_effects(self, effects: Sequence[WitnessEffect]) -> None:
         for done, effect in enumerate(effects, start=1):
-            if isinstance(effect, Save):
+            if isinstance(effect, SaveRegister):
                 self._save(effect.register, effects[done:])
                 return
             if isinstance(effect, Halt):
-                raise Violation("halt", f"the witness halted: {effect.code}: {effect.sentence}")
+                raise InvariantViolation("halt", f"the witness halted: {effect.code}: {effect.sentence}")
             self.send(WITNESS, effect.node, self._deliver, effect.message, WITNESS)
 
-    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> Saving:
+    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> PendingRegisterWrite:
         delay_us = self._disk_us(self._witness_draw)
-        self._saving = saving = Saving(register, self.now_us + delay_us)
+        self._saving = saving = PendingRegisterWrite(register, self.now_us + delay_us)
         self.after(delay_us, self._saved, saving, then)
         return saving
 
-    def _saved(self, saving: Saving, effects: Sequence[WitnessEffect]) -> None:
+    def _saved(self, saving: PendingRegisterWrite, effects: Sequence[WitnessEffect]) -> None:
         """Complete the witness's write and carry out the effects that were waiting for it."""
         if self._saving is saving:
             self._saving = None
@@ -300,7 +300,7 @@ class Cluster(World):
         for effect in effects:
             self._duties[type(effect)](node, effect)
 
-    def _persist(self, node: SimulatedNode, persist: Persist) -> None:
+    def _persist(self, node: SimulatedNode, persist: PersistWrite) -> None:
         disk = node.disk
         disk.under_way.append((persist.serial, persist.write))
         disk.free_us = max(disk.free_us, self.now_us) + self._disk_us(self.random)
@@ -344,14 +344,14 @@ class Cluster(World):
 
     # -- other effects
 
-    def _publish(self, node: SimulatedNode, publish: Publish) -> None:
+    def _publish(self, node: SimulatedNode, publish: PublishFrame) -> None:
         assert node.replica is not None
         frame = publish.frame
         batch = next(recent for recent in reversed(node.replica.node.chain.recent) if recent.data is frame.batch)
         self.checker.on_batch(batch, self.read_us(node.name))
         self._send_to_servers(node, frame)
 
-    def _emit(self, node: SimulatedNode, emit: Emit) -> None:
+    def _emit(self, node: SimulatedNode, emit: EmitBeacon) -> None:
         self._send_to_servers(node, emit.beacon)
 
     def _send_to_servers(self, node: SimulatedNode, message: Message) -> None:
@@ -359,7 +359,7 @@ class Cluster(World):
             if name != node.name:
                 self.send(node.name, name, self._deliver, message, node.name)
 
-    def _tell(self, node: SimulatedNode, tell: Tell) -> None:
+    def _tell(self, node: SimulatedNode, tell: SendMessage) -> None:
         if type(tell.message) is Batches:
             self.checker.on_repair(tell.node, tell.message.after_seq)
         if tell.node == WITNESS:
@@ -382,13 +382,13 @@ class Cluster(World):
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
         """Handle a halt. It is a violation unless the node's disk lost durable writes and must be rebuilt."""
         if halt.code != "ROLLED_BACK" or not node.disk.forgot:
-            raise Violation("halt", f"{node.name} halted: {halt.code}: {halt.sentence}")
+            raise InvariantViolation("halt", f"{node.name} halted: {halt.code}: {halt.sentence}")
         node.disk.refused = halt.sentence
         self.counts["rolled back disk found"] += 1
         self._end(node, 0)
         self.note(f"{node.name} halted: {halt.sentence}")
 
-    def _answer(self, node: SimulatedNode, effect: Answers) -> None:
+    def _answer(self, node: SimulatedNode, effect: SendAnswers) -> None:
         replica = node.replica
         assert replica is not None
         register = replica.node.register
@@ -413,7 +413,7 @@ class Cluster(World):
             self.counts["answers"] += 1
         self.on_answers(node, effect)
 
-    def _send_answers(self, node: SimulatedNode, effect: Answers) -> None:
+    def _send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         for waiter, answer, seq in effect.answers:
             self.send(node.name, "client", self._receive, waiter, answer, node.name, seq)
 

@@ -44,7 +44,7 @@ PAIRS = tuple(
 """Possible pairs (first, second), where the second fault starts during or shortly after the first."""
 
 
-class WatchedCluster(FaultyCluster):
+class CoverageCluster(FaultyCluster):
     """A simulated cluster that counts its nodes' role transitions."""
 
     def __init__(self, *arguments: Any) -> None:
@@ -63,15 +63,15 @@ class WatchedCluster(FaultyCluster):
         super()._halted(node, halt)
 
 
-class Coverage(NamedTuple):
+class FaultCoverage(NamedTuple):
     """How often each role transition, fault kind and pair of faults occurred."""
 
     transitions: Counter[Transition]
     faults: Counter[str]
     pairs: Counter[tuple[str, str]]
 
-    def __add__(self, other: Coverage) -> Coverage:  # type: ignore[override]
-        return Coverage(
+    def __add__(self, other: FaultCoverage) -> FaultCoverage:  # type: ignore[override]
+        return FaultCoverage(
             self.transitions + other.transitions, self.faults + other.faults, self.pairs + other.pairs
         )  # fmt: skip
 
@@ -96,4 +96,4 @@ class Coverage(NamedTuple):
         return ", ".join(f"{group} {sum(map(bool, items.values()))} of {len(items)}" for group, items in counts)
 
 
-NOT_COVERED = Coverage(Counter(), Counter(), Counter())
+NOT_COVERED = FaultCoverage(Counter(), Counter(), Counter())

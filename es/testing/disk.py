@@ -7,17 +7,17 @@ from collections import deque
 
 from es.codec import Batch, decode_batch, is_canonical
 from es.errors import RemoteProtocolError
-from es.log.base import EMPTY, Identity, Write
+from es.log.base import EMPTY, LogWrite, NodeIdentity
 from es.log.chain import broken_link, head_of
 from es.log.memory import MemoryLog
 
 
-class StoredLog(MemoryLog):
+class CorruptibleLog(MemoryLog):
     """An in-memory log whose stored bytes can be corrupted."""
 
-    def copy(self) -> StoredLog:
+    def copy(self) -> CorruptibleLog:
         """Return an independent copy of the log."""
-        other = StoredLog(self.identity)
+        other = CorruptibleLog(self.identity)
         other._durable = self._durable
         other._batches = list(self._batches)
         other._bytes_used = self._bytes_used
@@ -63,7 +63,7 @@ class SimulatedDisk:
         self.cluster_id = cluster_id
         self.node = node
         self.incarnations = 0
-        self.replaced: tuple[StoredLog, ...] = ()
+        self.replaced: tuple[CorruptibleLog, ...] = ()
         """The logs that earlier incarnations had reported as durable."""
         self.log = self._empty_log()
         self._reset()
@@ -74,23 +74,23 @@ class SimulatedDisk:
         self.log = self._empty_log()
         self._reset()
 
-    def _empty_log(self) -> StoredLog:
+    def _empty_log(self) -> CorruptibleLog:
         self.incarnations += 1
-        return StoredLog(Identity(self.cluster_id, self.node, f"{self.node}{self.incarnations}"))
+        return CorruptibleLog(NodeIdentity(self.cluster_id, self.node, f"{self.node}{self.incarnations}"))
 
     def _reset(self) -> None:
-        self.under_way: deque[tuple[int, Write]] = deque()
+        self.under_way: deque[tuple[int, LogWrite]] = deque()
         self.free_us = 0
         self.fails_next = False
         self.failing_until_us = 0
         self.refused = ""
         """Why no process may start on this disk (damage or lost writes), or empty."""
         self.rotten = False
-        self.forgotten: StoredLog | None = None
+        self.forgotten: CorruptibleLog | None = None
         """The log as reported durable just before the disk last lost writes, or None if it never did."""
         self._lies_until_us = 0
-        self._flushed: StoredLog | None = None
-        self._cached: list[Write] = []
+        self._flushed: CorruptibleLog | None = None
+        self._cached: list[LogWrite] = []
 
     @property
     def forgot(self) -> bool:
@@ -105,12 +105,12 @@ class SimulatedDisk:
         """
         return any(log.holds(batch) for log in (*self._reported_durable(), *(self.replaced if or_before else ())))
 
-    def _reported_durable(self) -> tuple[StoredLog, ...]:
+    def _reported_durable(self) -> tuple[CorruptibleLog, ...]:
         return (self.log,) if self.forgotten is None else (self.log, self.forgotten)
 
     # -- writes
 
-    def write(self, write: Write, now_us: int) -> None:
+    def write(self, write: LogWrite, now_us: int) -> None:
         """Apply a write that will be reported as durable. A lying disk only caches it."""
         if now_us < self._lies_until_us:
             if self._flushed is None:

@@ -10,13 +10,13 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
-from es.machine import Answered, Decision, Event, Machine, UnknownEvent
-from es.replication.effects import WITNESS, Answer, Answers
-from es.replication.instant import Instant
+from es.machine import Decision, Event, Machine, ReadResult, UnknownEvent
+from es.replication.effects import WITNESS, ClientAnswer, SendAnswers
+from es.replication.instant import ClockReading
 from es.replication.messages import Beacon, CompareAndSwap, Frame, Granted, Message, Register, Registered
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
-from es.testing.cluster import PEER, Cluster, Load, Saving, SimulatedNode
+from es.testing.cluster import PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
 from es.testing.faults import CALM, FaultProfile
 
 REQUESTS: Final = "requests"
@@ -45,17 +45,17 @@ READER: Final = "reader"
 """The waiter id of reads issued by the simulator itself."""
 
 
-class Look:
+class ReadProbeMachine:
     """A stateless `Machine` that treats every command as a read, so that any simulated cluster can serve reads."""
 
     name = "look"
     layout = 1
 
-    def fresh(self) -> Look:
-        return Look()
+    def fresh(self) -> ReadProbeMachine:
+        return ReadProbeMachine()
 
     def decide(self, command: None, now_us: int) -> Decision:
-        return Answered(None)
+        return ReadResult(None)
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
         raise UnknownEvent(event.type)
@@ -76,7 +76,7 @@ class Look:
         """Do nothing: there is no state."""
 
 
-class FrozenTurn(NamedTuple):
+class FrozenLoopIteration(NamedTuple):
     """An event loop iteration that was frozen after reading the clock.
 
     It took `reading` at `read_us` and resumes at `thaws_us`. It then drains the `ready` sources in order; other sources
@@ -84,7 +84,7 @@ class FrozenTurn(NamedTuple):
     """
 
     read_us: int
-    reading: Instant
+    reading: ClockReading
     thaws_us: int
     ready: Sequence[str]
 
@@ -98,26 +98,28 @@ class FrozenTurn(NamedTuple):
         return source == REQUESTS and self.ready[0] == source and now_us < self.thaws_us + SLOT_US
 
 
-class FaultyCluster(Cluster):
-    """A `Cluster` with fault injection operations. Each node runs `Look` in addition to the application's machines."""
+class FaultyCluster(SimulatedCluster):
+    """A `SimulatedCluster` with fault injection operations. Each node runs `ReadProbeMachine` in addition to the
+    application's machines.
+    """
 
     def __init__(
         self,
         seed: int,
         machines: Callable[[], Sequence[Machine]],
-        load: Load,
+        load: Workload,
         timing: Timing,
         faults: FaultProfile,
         servers: Sequence[str] = tuple(PEER),
     ) -> None:
-        self._turns: dict[str, FrozenTurn] = {}
-        self._resuming_turns: dict[str, FrozenTurn] = {}
+        self._turns: dict[str, FrozenLoopIteration] = {}
+        self._resuming_turns: dict[str, FrozenLoopIteration] = {}
         self._dies_saving_us: int | None = None
         self._witness_thaws_us = 0
         self._retired: set[str] = set()
         self._is_healed = False
         self._read_only_until_us: dict[str, int] = {}
-        super().__init__(seed, lambda: (*machines(), Look()), load, timing, faults, servers)
+        super().__init__(seed, lambda: (*machines(), ReadProbeMachine()), load, timing, faults, servers)
         self._answer_clients = self.on_answers
         self.on_answers = self._answer_all_but_readers
 
@@ -235,11 +237,11 @@ class FaultyCluster(Cluster):
         `ready` is taken from `SOURCES` and must not be empty, because the loop would otherwise still be polling.
         """
         assert ready
-        self._turns[name] = FrozenTurn(self.now_us, self.clock(name), self.now_us + duration_us, ready)
+        self._turns[name] = FrozenLoopIteration(self.now_us, self.clock(name), self.now_us + duration_us, ready)
         self.pause(name, duration_us)
         self.note(f"{name} has yet to drain {', '.join(ready)}")
 
-    def clock(self, process: str) -> Instant:
+    def clock(self, process: str) -> ClockReading:
         turn = self._resuming_turns.get(process)
         return super().clock(process) if turn is None else turn.reading
 
@@ -284,14 +286,14 @@ class FaultyCluster(Cluster):
         if turn is not None and turn.thaws_us <= self.now_us:
             del self._turns[name]
 
-    def _is_resuming(self, name: str, turn: FrozenTurn) -> bool:
+    def _is_resuming(self, name: str, turn: FrozenLoopIteration) -> bool:
         """Return whether the process is finishing the frozen iteration. Discard the iteration once it is over."""
         if self.now_us >= turn.thaws_us + TURN_US:
             del self._turns[name]
             return False
         return turn.thaws_us <= self.now_us and self.nodes[name].paused_until_us == turn.thaws_us
 
-    def _turn_of(self, name: str) -> FrozenTurn | None:
+    def _turn_of(self, name: str) -> FrozenLoopIteration | None:
         """Return the iteration in which the process is frozen, or None if it has since crashed or been paused again."""
         turn = self._turns.get(name)
         return turn if turn is not None and self.nodes[name].paused_until_us == turn.thaws_us else None
@@ -303,7 +305,7 @@ class FaultyCluster(Cluster):
         else:
             self.after(turn.thaws_us - self.now_us + self._resume_delay_us(turn, call, arguments), call, *arguments)
 
-    def _resume_delay_us(self, turn: FrozenTurn, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
+    def _resume_delay_us(self, turn: FrozenLoopIteration, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
         """Return the delay of `call` after resuming: ready sources run in order, then the timers and all other input.
         """
         if call in (self._wake, self._flush):
@@ -330,13 +332,13 @@ class FaultyCluster(Cluster):
         """Crash the witness during its next save, before it replies. The new register may or may not survive."""
         self._dies_saving_us = down_us
 
-    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> Saving:
+    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> PendingRegisterWrite:
         saving = super()._save(register, then)
         if self._dies_saving_us is not None:
             self.after(self._witness_draw.randint(0, saving.until_us - self.now_us), self._crash_saving, saving)
         return saving
 
-    def _crash_saving(self, saving: Saving) -> None:
+    def _crash_saving(self, saving: PendingRegisterWrite) -> None:
         if self._saving is saving and self._dies_saving_us is not None:
             down_us, self._dies_saving_us = self._dies_saving_us, None
             self.crash_witness(down_us)
@@ -386,16 +388,16 @@ class FaultyCluster(Cluster):
     def _read(self, name: str) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0):
             self.after(READ_EVERY_US, self._read, name)
-            self.run_at(name, self._submit, READER, Look.name, None)
+            self.run_at(name, self._submit, READER, ReadProbeMachine.name, None)
 
     def _receive(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         if waiter != READER:
             super()._receive(_, waiter, answer, node, seq)
 
-    def _answer_all_but_readers(self, node: SimulatedNode, effect: Answers) -> None:
-        answers: list[Answer] = [answer for answer in effect.answers if answer.waiter != READER]
+    def _answer_all_but_readers(self, node: SimulatedNode, effect: SendAnswers) -> None:
+        answers: list[ClientAnswer] = [answer for answer in effect.answers if answer.waiter != READER]
         if answers:
-            self._answer_clients(node, Answers(effect.batch, effect.copies, answers))
+            self._answer_clients(node, SendAnswers(effect.batch, effect.copies, answers))
 
     # -- healing
 

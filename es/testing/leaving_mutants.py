@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from es.replication.instant import Instant
-from es.replication.leading import Leading
+from es.replication.instant import ClockReading
+from es.replication.leading import PrimaryRole
 from es.replication.messages import Leaving, Message
 from es.replication.replica import Replica
 from es.replication.witness import Witness, WitnessEffect
@@ -12,13 +12,13 @@ from es.testing.mutants import Mutant
 _step = Witness.step
 
 
-def _hand_over_still_reading(self: Replica, heir: str, now: Instant) -> None:  # noqa: ARG001 - patched signature
+def _hand_over_still_reading(self: Replica, heir: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
     self._tell_leaving(heir)
     assert self.leading is not None
     self.leading.stay()
 
 
-def _accept_any_leaving(self: Replica, leaving: Leaving, sender: str, now: Instant) -> None:  # noqa: ARG001 - signature
+def _accept_any_leaving(self: Replica, leaving: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
     if self.following is not None:
         self.following.is_left = True
         self._seek(now)
@@ -30,7 +30,7 @@ def _silence_in_any_epoch(self: Witness, message: Message, now_us: int) -> list[
     return _step(self, message, now_us)
 
 
-def _successor_from_old_acks(self: Leading, now: Instant) -> None:  # noqa: ARG001 - patched signature
+def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
     head_seq = self.node.chain.head.seq
     if self.leaves and self._is_quiet:
         holders = [member.node for member, seq in self._once_durable.items() if seq >= head_seq]
@@ -48,7 +48,7 @@ LEAVING_MUTANTS: dict[str, Mutant] = {
     ),
     "heir not asked again": Mutant(
         "R11", "the successor is chosen by acknowledgements of writes that its disk has since lost",
-        ((Leading, "_seek_heir", _successor_from_old_acks),),
+        ((PrimaryRole, "_seek_heir", _successor_from_old_acks),),
     ),
 }  # fmt: skip
 """The shutdown and handover mutants, by name."""

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from es.codec import Plain
-from es.machine import Accepted, Answered, Decision, Event, Refused, UnknownEvent
+from es.machine import Accepted, Decision, Event, ReadResult, Refused, UnknownEvent
 
 CREDIT_MAX = 1_000_000
 
@@ -18,7 +18,7 @@ class Credit(NamedTuple):
     amount: int
 
 
-class Total(NamedTuple):
+class ReadTotal(NamedTuple):
     """Command to read the total."""
 
 
@@ -42,15 +42,15 @@ class Ledger:
     def fresh(self) -> Ledger:
         return Ledger()
 
-    def decide(self, command: Credit | Total, now_us: int) -> Decision:
-        if isinstance(command, Total):
-            return Answered(self.total)
+    def decide(self, command: Credit | ReadTotal, now_us: int) -> Decision:
+        if isinstance(command, ReadTotal):
+            return ReadResult(self.total)
         if not 0 <= command.amount <= CREDIT_MAX:
             return Refused("amount out of range")
         known = self.credited.get(command.request_id)
         if known is not None:
             seq, total = known
-            return Answered(Credited(command.request_id, total), seq)
+            return ReadResult(Credited(command.request_id, total), seq)
         event = Event("Credited", 1, "client", command.request_id, (command.amount,))
         return Accepted((event,), Credited(command.request_id, self.total + command.amount))
 

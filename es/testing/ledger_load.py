@@ -11,28 +11,28 @@ from bisect import bisect_right
 from typing import Any, NamedTuple
 
 from es.replication.effects import Refusal
-from es.testing.checker import Violation
-from es.testing.cluster import Cluster
-from es.testing.ledger import Credit, Credited, Total
-from es.testing.repeating_clients import Client, RepeatingClients
+from es.testing.checker import InvariantViolation
+from es.testing.cluster import SimulatedCluster
+from es.testing.ledger import Credit, Credited, ReadTotal
+from es.testing.repeating_clients import RetryingClient, RetryingClients
 
 
-class Asked(NamedTuple):
+class ReadStart(NamedTuple):
     """The highest acknowledged sequence number and the highest total read at the time a read began."""
 
     acknowledged_seq: int
     total: int
 
 
-class Read(NamedTuple):
+class CompletedRead(NamedTuple):
     """A completed read: its starting bounds, the total returned, and the commit point when the reply arrived."""
 
-    asked: Asked
+    asked: ReadStart
     total: int
     committed_seq: int
 
 
-class LedgerLoad(RepeatingClients):
+class LedgerLoad(RetryingClients):
     """The ledger workload. The seed determines the number of clients and whether they mostly read or mostly write."""
 
     application = "ledger"
@@ -43,19 +43,19 @@ class LedgerLoad(RepeatingClients):
         super().__init__(generator, generator.choice((4, 10)))
         self.credited: dict[str, Credited] = {}
         self.floors: dict[str, int] = {}
-        self.totals_asked: dict[tuple[int, int], Asked] = {}
+        self.totals_asked: dict[tuple[int, int], ReadStart] = {}
         self.highest_total = 0
-        self.reads_made: list[Read] = []
+        self.reads_made: list[CompletedRead] = []
 
-    def next_command(self, client: Client) -> Credit | Total:
+    def next_command(self, client: RetryingClient) -> Credit | ReadTotal:
         """Return a random credit or read, and record the bounds that its reply must satisfy."""
         if self.random.random() >= self.reads:
             request_id = f"{client.name}/{client.number}"
             self.floors[request_id] = self.cluster.checker.acknowledged_seq
             return Credit(request_id, self.random.randint(1, 9))
-        asked = Asked(self.cluster.checker.acknowledged_seq, self.highest_total)
+        asked = ReadStart(self.cluster.checker.acknowledged_seq, self.highest_total)
         self.totals_asked[client.name, client.number] = asked
-        return Total()
+        return ReadTotal()
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Check a reply, even if it answers an old attempt."""
@@ -65,20 +65,22 @@ class LedgerLoad(RepeatingClients):
         if isinstance(answer, Credited):
             known = self.credited.setdefault(answer.request_id, answer)
             if known != answer:
-                raise Violation("I5", f"{answer.request_id} was answered {known}, then {answer}")
+                raise InvariantViolation("I5", f"{answer.request_id} was answered {known}, then {answer}")
             if seq is None or seq <= self.floors[answer.request_id]:
-                raise Violation("I5", f"{answer.request_id} got seq {seq}, not after the writes that preceded it")
+                raise InvariantViolation(
+                    "I5", f"{answer.request_id} got seq {seq}, not after the writes that preceded it"
+                )
         else:
             self._check_read(self.totals_asked[name, number], answer, node)
         self.answered(name, number, node)
 
-    def _check_read(self, asked: Asked, total: int, node: str) -> None:
+    def _check_read(self, asked: ReadStart, total: int, node: str) -> None:
         if total < asked.total:
-            raise Violation("I6", f"{node} read {total} after {asked.total} was read")
+            raise InvariantViolation("I6", f"{node} read {total} after {asked.total} was read")
         self.highest_total = max(self.highest_total, total)
-        self.reads_made.append(Read(asked, total, self.cluster.checker.committed_seq))
+        self.reads_made.append(CompletedRead(asked, total, self.cluster.checker.committed_seq))
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Check that each acknowledged credit is logged once with the reported total (I5), and check all reads (I6)."""
         total = 0
         found: dict[str, int] = {}
@@ -88,18 +90,20 @@ class LedgerLoad(RepeatingClients):
                 if entry.application == "ledger":
                     assert isinstance(entry.request_id, str)
                     if entry.request_id in found:
-                        raise Violation("I5", f"{entry.request_id} is in the log twice")
+                        raise InvariantViolation("I5", f"{entry.request_id} is in the log twice")
                     total += entry.body[0]
                     found[entry.request_id] = total
                     seqs.append(batch.first_seq + entry.offset)
                     totals.append(total)
         for request_id, answer in self.credited.items():
             if found.get(request_id) != answer.total:
-                raise Violation("I5", f"{request_id} was answered {answer.total}, the log says {found.get(request_id)}")
+                raise InvariantViolation(
+                    "I5", f"{request_id} was answered {answer.total}, the log says {found.get(request_id)}"
+                )
         for read in self.reads_made:
             first = bisect_right(seqs, read.asked.acknowledged_seq) - 1
             last = bisect_right(seqs, read.committed_seq) - 1
             if read.total not in totals[first : last + 1]:
-                raise Violation(
+                raise InvariantViolation(
                     "I6", f"a read returned {read.total}, which is no total between seq {seqs[first]} and {seqs[last]}"
                 )

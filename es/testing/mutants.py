@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 
 from es.replication import leading as leading_module
 from es.replication.data_node import DataNode
-from es.replication.effects import Answers, RoleChanged
-from es.replication.instant import Instant
-from es.replication.leading import Leading, Peer, Read
+from es.replication.effects import RoleChanged, SendAnswers
+from es.replication.instant import ClockReading
+from es.replication.leading import PeerProgress, PendingRead, PrimaryRole
 from es.replication.messages import (
     CompareAndSwap,
     Granted,
@@ -67,7 +67,7 @@ def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
     return node.register._replace(epoch=node.epoch + 1, primary=node.me, in_sync=members(*in_sync), author=node.life)
 
 
-def _seek_alone(self: Replica, now: Instant) -> None:
+def _seek_alone(self: Replica, now: ClockReading) -> None:
     node, following = self.node, self.following
     if following is None or following.primary is None or following.silent_us(now.boot_us) < node.timing.grace_us:
         _seek(self, now)
@@ -76,17 +76,17 @@ def _seek_alone(self: Replica, now: Instant) -> None:
     self._learn(_own_register(node, [node.me]), now)
 
 
-def _seek_resuming(self: Replica, now: Instant) -> None:
+def _seek_resuming(self: Replica, now: ClockReading) -> None:
     node = self.node
     if node.register is None or node.register.primary != node.me or self.following is None:
         _seek(self, now)
     elif node.fold_up_to(node.chain.head.seq):
         self.role, self.following = Role.OPENING, None
         node.out.append(RoleChanged(Role.FOLLOWING, Role.OPENING, node.epoch, "it led before"))
-        self.leading = Leading(node, now, "start", 0, now.boot_us)
+        self.leading = PrimaryRole(node, now, "start", 0, now.boot_us)
 
 
-def _seek_from_outside(self: Replica, now: Instant) -> None:
+def _seek_from_outside(self: Replica, now: ClockReading) -> None:
     node, following = self.node, self.following
     outside = node.register is not None and node.me not in node.register.in_sync
     if not outside or following is None or self.role is not Role.FOLLOWING:
@@ -118,16 +118,16 @@ def _swap_at_any_age(
     return _compare_and_swap(self, swap._replace(said_us=now_us), register, now_us)
 
 
-def _trust_hint(self: Replica, epoch: int, now: Instant) -> None:
+def _trust_hint(self: Replica, epoch: int, now: ClockReading) -> None:
     if self.node.register is not None:
         self._learn(self.node.register._replace(epoch=epoch), now)
 
 
-def _trust_any_sender(self: Replica, sender: str, now: Instant) -> bool:  # noqa: ARG001 - patched signature
+def _trust_any_sender(self: Replica, sender: str, now: ClockReading) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
-def _claim_before_promise(self: Replica, granted: Granted, now: Instant) -> None:
+def _claim_before_promise(self: Replica, granted: Granted, now: ClockReading) -> None:
     following = self.following
     fits = granted.member == self.node.me and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING
     if following is not None and fits and following.silent_us(now.boot_us) >= self.node.timing.grace_us:
@@ -147,17 +147,17 @@ def _promise_in_memory(self: DataNode, epoch: int, now_us: int) -> int:
 
 # -- commits, replies and membership
 
-_advance = Leading._advance
-_submit = Leading.submit
-_leading_init = Leading.__init__
-_change_in_sync = Leading._change_in_sync
+_advance = PrimaryRole._advance
+_submit = PrimaryRole.submit
+_leading_init = PrimaryRole.__init__
+_change_in_sync = PrimaryRole._change_in_sync
 _commit_to = DataNode.commit_to
 
 
-def _answer_when_durable(self: Leading, now: Instant) -> None:
+def _answer_when_durable(self: PrimaryRole, now: ClockReading) -> None:
     for flight in self.flights:
         if flight.batch.last_seq <= self.node.chain.durable.seq and flight.answers:
-            self.node.out.append(Answers(flight.batch, 1, flight.answers))
+            self.node.out.append(SendAnswers(flight.batch, 1, flight.answers))
             self._waiting -= len(flight.answers)
             flight.answers = []
     _advance(self, now)
@@ -173,24 +173,24 @@ def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
     return 2
 
 
-def _answer_reads_at_once(self: Leading, waiter: Any, application: str, command: Any, now: Instant) -> Any:
+def _answer_reads_at_once(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
     refused = _submit(self, waiter, application, command, now)
     if self.reads and self.reads[-1].answer.waiter is waiter:
         self._waiting -= 1
-        self.node.out.append(Answers(None, 1, [self.reads.pop().answer]))
+        self.node.out.append(SendAnswers(None, 1, [self.reads.pop().answer]))
     return refused
 
 
-def _read_without_lease(self: Leading, now_us: int) -> bool:  # noqa: ARG001 - patched signature
+def _read_without_lease(self: PrimaryRole, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return self.opened
 
 
-def _open_at_once(self: Leading, *arguments: Any) -> None:
+def _open_at_once(self: PrimaryRole, *arguments: Any) -> None:
     _leading_init(self, *arguments)
     self.opened = True
 
 
-def _read_before_opening(self: Leading, waiter: Any, application: str, command: Any, now: Instant) -> Any:
+def _read_before_opening(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
     refused = _submit(self, waiter, application, command, now)
     if self.node.commit_seq < self._opening_seq:
         for read in self.reads:
@@ -198,65 +198,65 @@ def _read_before_opening(self: Leading, waiter: Any, application: str, command: 
     return refused
 
 
-def _go_alone(self: Leading, now_us: int) -> None:
+def _go_alone(self: PrimaryRole, now_us: int) -> None:
     late = [member for member in self.required if member != self.node.me and self._late(member, now_us)]
     if not late:
         _change_in_sync(self, now_us)
         return
-    self.on_register(_own_register(self.node, [self.node.me]), Instant(now_us, now_us + self.clock.wall_offset_us))
+    self.on_register(_own_register(self.node, [self.node.me]), ClockReading(now_us, now_us + self.clock.wall_offset_us))
 
 
-def _required(self: Leading) -> set[Member]:
+def _required(self: PrimaryRole) -> set[Member]:
     return self.required
 
 
-def _keep_replaced_peer(self: Leading, member: Member) -> Peer:
-    return self.peers.setdefault(member, Peer())
+def _keep_replaced_peer(self: PrimaryRole, member: Member) -> PeerProgress:
+    return self.peers.setdefault(member, PeerProgress())
 
 
-def _pend_at_once(self: Leading, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
+def _pend_at_once(self: PrimaryRole, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
     assert self.node.register is not None
     if self.pending is None and self.opened and member not in self.node.register.in_sync:
         self.pending = member
 
 
-def _always_caught_up(self: Leading, member: Member) -> bool:  # noqa: ARG001 - patched signature
+def _always_caught_up(self: PrimaryRole, member: Member) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
-def _required_without_pending(self: Leading) -> set[Member]:
+def _required_without_pending(self: PrimaryRole) -> set[Member]:
     assert self.node.register is not None
     growing = {self.pending} if self.__dict__.get("growing") and self.pending is not None else set()
     return {*self.node.register.in_sync, *growing}
 
 
-def _change_in_sync_growing(self: Leading, now_us: int) -> None:
+def _change_in_sync_growing(self: PrimaryRole, now_us: int) -> None:
     self.__dict__["growing"] = True
     _change_in_sync(self, now_us)
     self.__dict__["growing"] = False
 
 
-def _drop_late_pending(self: Leading, now_us: int) -> None:
+def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
     if self.pending is not None and self._late(self.pending, now_us):
         self.pending = None
     _change_in_sync(self, now_us)
 
 
-def _learn_and_remember(self: Replica, register: Register, now: Instant) -> None:
+def _learn_and_remember(self: Replica, register: Register, now: ClockReading) -> None:
     before = self.leading
     _learn(self, register, now)
     if before is not None and self.leading is None:
         answers = [answer for flight in before.flights for answer in flight.answers]
-        self.node.__dict__["stale_reads"] = [Read(answer.seq or 0, answer) for answer in answers]
+        self.node.__dict__["stale_reads"] = [PendingRead(answer.seq or 0, answer) for answer in answers]
 
 
 def _commit_and_answer_stale(self: DataNode, seq: int) -> None:
     _commit_to(self, seq)
-    stale: list[Read] = self.__dict__.get("stale_reads", [])
+    stale: list[PendingRead] = self.__dict__.get("stale_reads", [])
     ready = [read.answer for read in stale if read.needs_seq <= seq]
     self.__dict__["stale_reads"] = [read for read in stale if read.needs_seq > seq]
     if ready:
-        self.out.append(Answers(None, 1, ready))
+        self.out.append(SendAnswers(None, 1, ready))
 
 
 MUTANTS: dict[str, Mutant] = {
@@ -264,28 +264,28 @@ MUTANTS: dict[str, Mutant] = {
         "R5", "a backup promotes itself without asking the witness", ((Replica, "_seek", _seek_alone),)
     ),
     "going alone without the witness": Mutant(
-        "R3", "a primary drops a backup without asking the witness", ((Leading, "_change_in_sync", _go_alone),)
+        "R3", "a primary drops a backup without asking the witness", ((PrimaryRole, "_change_in_sync", _go_alone),)
     ),
     "reply before replication": Mutant(
-        "R1", "replies are sent once only the primary has flushed", ((Leading, "_advance", _answer_when_durable),)
+        "R1", "replies are sent once only the primary has flushed", ((PrimaryRole, "_advance", _answer_when_durable),)
     ),
     "commit before the own fsync": Mutant(
         "R1", "the backup's acknowledgement alone commits", ((leading_module, "commit_point", _commit_point_of_peers),)
     ),
     "joining early": Mutant(
         "R4", "a backup joins the in-sync set before it has caught up",
-        ((Leading, "_consider_pending", _pend_at_once), (Leading, "_caught_up", _always_caught_up)),
+        ((PrimaryRole, "_consider_pending", _pend_at_once), (PrimaryRole, "_caught_up", _always_caught_up)),
     ),
     "pending not required": Mutant(
         "R4", "commits do not wait for a pending backup",
         (
-            (Leading, "required", property(_required_without_pending)),
-            (Leading, "_change_in_sync", _change_in_sync_growing),
+            (PrimaryRole, "required", property(_required_without_pending)),
+            (PrimaryRole, "_change_in_sync", _change_in_sync_growing),
         ),
     ),
     "pending given up without asking": Mutant(
         "R4", "a primary stops waiting for a pending backup that may already be in sync",
-        ((Leading, "_change_in_sync", _drop_late_pending),),
+        ((PrimaryRole, "_change_in_sync", _drop_late_pending),),
     ),
     "compare-and-swap without compare": Mutant(
         "R5", "the witness accepts every swap", ((Witness, "_compare_and_swap", _swap_without_compare),)
@@ -321,14 +321,14 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "early duplicate answer": Mutant(
         "R1", "a retry is answered before the original request has committed",
-        ((Leading, "submit", _answer_reads_at_once),),
+        ((PrimaryRole, "submit", _answer_reads_at_once),),
     ),
     "read without a lease": Mutant(
-        "R7", "an isolated primary still serves reads", ((Leading, "may_read", _read_without_lease),)
+        "R7", "an isolated primary still serves reads", ((PrimaryRole, "may_read", _read_without_lease),)
     ),
     "late acknowledgement of a replaced disk": Mutant(
         "R1", "an acknowledgement from a replaced disk counts as a copy",
-        ((Leading, "_hear", _keep_replaced_peer), (Leading, "_heard_beside_required", _required)),
+        ((PrimaryRole, "_hear", _keep_replaced_peer), (PrimaryRole, "_heard_beside_required", _required)),
     ),
     "hint believed": Mutant(
         "R15", "a node adopts a newer epoch announced by a peer without asking the witness",
@@ -352,7 +352,7 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "no start barrier": Mutant(
         "R5", "reads are answered before the epoch's first batch has committed",
-        ((Leading, "__init__", _open_at_once), (Leading, "submit", _read_before_opening)),
+        ((PrimaryRole, "__init__", _open_at_once), (PrimaryRole, "submit", _read_before_opening)),
     ),
 }  # fmt: skip
 """The core protocol mutants, by name."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 
-class Span(NamedTuple):
+class RequestSpan(NamedTuple):
     """A request's first send time and reply time, in µs on one clock, and the sequence number in its reply."""
 
     began_us: int
@@ -18,7 +18,7 @@ class Span(NamedTuple):
     seq: int
 
 
-def stale(spans: Iterable[Span]) -> list[Span]:
+def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
     """Return the spans whose `seq` is not above that of every span that ended before they began (I6), by start time."""
     by_beginning = sorted(spans)
     by_end = sorted(by_beginning, key=lambda span: span.ended_us)

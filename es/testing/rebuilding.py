@@ -8,12 +8,12 @@ from itertools import combinations
 from es.codec import Batch
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import Member, Register
-from es.replication.witness import Known, known_by, may_have_changed, newest_known
-from es.testing.checker import Violation
-from es.testing.disk import SimulatedDisk, StoredLog
+from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known
+from es.testing.checker import InvariantViolation
+from es.testing.disk import CorruptibleLog, SimulatedDisk
 
 
-class Rebuilding:
+class RegisterRebuildChecker:
     """Check R10 at every commit. The possible rebuilt registers are cached until a disk's stored records change."""
 
     def __init__(self) -> None:
@@ -29,10 +29,12 @@ class Rebuilding:
         for member, register in self._leaders:
             if not intact[member].holds(batch):
                 after = f"rebuilding the register from epoch {register.epoch}"
-                raise Violation("R10", f"after {after}, {member.node} may lead without committed seq {batch.last_seq}")
+                raise InvariantViolation(
+                    "R10", f"after {after}, {member.node} may lead without committed seq {batch.last_seq}"
+                )
 
 
-def _possible_leaders(known: dict[Member, Known]) -> list[tuple[Member, Register]]:
+def _possible_leaders(known: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
     """Return (member, source register) for each server that could lead after a rebuild from any subset of disks."""
     leaders: list[tuple[Member, Register]] = []
     for size in range(1, len(known) + 1):
@@ -44,5 +46,5 @@ def _possible_leaders(known: dict[Member, Known]) -> list[tuple[Member, Register
     return leaders
 
 
-def _owner(log: StoredLog) -> Member:
+def _owner(log: CorruptibleLog) -> Member:
     return Member(log.identity.node, log.identity.incarnation)

@@ -6,14 +6,14 @@ import random
 from dataclasses import dataclass
 from typing import Any
 
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 
 RETRY_US = (150_000, 500_000)
 THINK_US = (0, 40_000)
 
 
 @dataclass(slots=True)
-class Client:
+class RetryingClient:
     """State of one simulated client. `command` is None while no reply is outstanding."""
 
     name: int
@@ -23,23 +23,24 @@ class Client:
     command: Any = None
 
 
-class RepeatingClients:
-    """Base class for workloads (`es.testing.cluster.Load`) with retrying clients. Subclasses supply the commands."""
+class RetryingClients:
+    """Base class for workloads (`es.testing.cluster.Workload`) with retrying clients. Subclasses supply the commands.
+    """
 
     application: str
 
     def __init__(self, drawn: random.Random, clients: int) -> None:
         self.random = drawn
-        self.clients = [Client(name, drawn.choice("ab")) for name in range(clients)]
+        self.clients = [RetryingClient(name, drawn.choice("ab")) for name in range(clients)]
         self.stopped = False
         self.commands = 0
-        self.cluster: Cluster
+        self.cluster: SimulatedCluster
 
-    def next_command(self, client: Client) -> Any:
+    def next_command(self, client: RetryingClient) -> Any:
         """Return the command that the client sends next."""
         raise NotImplementedError
 
-    def start(self, cluster: Cluster) -> None:
+    def start(self, cluster: SimulatedCluster) -> None:
         """Start each client after a random delay."""
         self.cluster = cluster
         for client in self.clients:
@@ -60,20 +61,20 @@ class RepeatingClients:
             client.command, client.target = None, node
             self.cluster.after(self.random.randint(*THINK_US), self._next, client)
 
-    def _next(self, client: Client) -> None:
+    def _next(self, client: RetryingClient) -> None:
         if not self.stopped:
             client.number += 1
             self.commands += 1
             client.command = self.next_command(client)
             self._send(client)
 
-    def _send(self, client: Client) -> None:
+    def _send(self, client: RetryingClient) -> None:
         client.attempt += 1
         waiter = client.name, client.number, client.command
         self.cluster.request(client.target, waiter, self.application, client.command)
         self.cluster.after(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
 
-    def _repeat(self, client: Client, number: int, attempt: int) -> None:
+    def _repeat(self, client: RetryingClient, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
             servers = list(self.cluster.nodes)
             client.target = servers[(servers.index(client.target) + 1) % len(servers)]

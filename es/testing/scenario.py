@@ -34,13 +34,13 @@ from typing import Any, NamedTuple, Protocol
 
 from es.codec import GENESIS_HASH
 from es.machine import Machine
-from es.replication.effects import WITNESS, Answers, Refusal
+from es.replication.effects import WITNESS, Refusal, SendAnswers
 from es.replication.messages import Beacon, CompareAndSwap, Message, Outdated, Prevote, Register, members
 from es.replication.timing import Timing
-from es.testing.cluster import CLUSTER_ID, Cluster, SimulatedNode
+from es.testing.cluster import CLUSTER_ID, SimulatedCluster, SimulatedNode
 from es.testing.faults import CALM
 from es.testing.faulty_cluster import SOURCES, FaultyCluster
-from es.testing.ledger import Credit, Credited, Ledger, Total
+from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
 
 SEED = 1
 FOREVER_US = 1 << 50
@@ -50,7 +50,7 @@ REST_US = 3_000_000
 PROMPT = "> "
 
 
-class Vocabulary(Protocol):
+class ScriptVocabulary(Protocol):
     """Translate between an application's commands and replies and the text of a scenario script."""
 
     application: str
@@ -77,12 +77,12 @@ class LedgerVocabulary:
     def machine(self) -> Ledger:
         return Ledger()
 
-    def command(self, words: Sequence[str]) -> Credit | Total | None:
+    def command(self, words: Sequence[str]) -> Credit | ReadTotal | None:
         match words:
             case ["credit", request_id, amount]:
                 return Credit(request_id, int(amount))
             case ["total"]:
-                return Total()
+                return ReadTotal()
         return None
 
     def told(self, answer: Any) -> str:
@@ -92,7 +92,7 @@ class LedgerVocabulary:
 LEDGER = LedgerVocabulary()
 
 
-class Kept(NamedTuple):
+class HeldMessage(NamedTuple):
     """A message held back by the script."""
 
     receiver: str
@@ -103,12 +103,12 @@ class Kept(NamedTuple):
 class ScriptedClient:
     """The workload of a script. It sends each command once, without retries, and traces every reply."""
 
-    def __init__(self, vocabulary: Vocabulary) -> None:
+    def __init__(self, vocabulary: ScriptVocabulary) -> None:
         self.vocabulary = vocabulary
         self.commands = 0
-        self.cluster: Cluster
+        self.cluster: SimulatedCluster
 
-    def start(self, cluster: Cluster) -> None:
+    def start(self, cluster: SimulatedCluster) -> None:
         self.cluster = cluster
         cluster.on_answers = self._send_answers
 
@@ -131,7 +131,7 @@ class ScriptedClient:
         """Trace a refusal. Replies go through `_on_reply` instead, which also gets the number of copies."""
         self._note(waiter, node, self._format_reply(answer))
 
-    def _send_answers(self, node: SimulatedNode, answers: Answers) -> None:
+    def _send_answers(self, node: SimulatedNode, answers: SendAnswers) -> None:
         for waiter, answer, _ in answers.answers:
             self.cluster.send(node.name, "client", self._on_reply, waiter, answer, node.name, answers.copies)
 
@@ -146,16 +146,16 @@ class ScriptedClient:
     def _note(self, waiter: Any, node: str, text: str) -> None:
         self.cluster.note(f"client {waiter}: {node} says {text}")
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Do nothing: the replies are checked by comparing traces."""
 
 
 class ScriptedCluster(FaultyCluster):
     """A cluster without random faults that can hold back messages and traces the witness's refusals."""
 
-    def __init__(self, vocabulary: Vocabulary) -> None:
+    def __init__(self, vocabulary: ScriptVocabulary) -> None:
         self.client = ScriptedClient(vocabulary)
-        self.held: list[Kept] = []
+        self.held: list[HeldMessage] = []
         self.holding: set[tuple[str, str, str]] = set()
         self.lines: list[str] = []
         self.refusals: set[str] = set()
@@ -169,7 +169,7 @@ class ScriptedCluster(FaultyCluster):
         for index, (receiver, deliver, arguments) in enumerate(self.kept_of(kind)):
             self.after(index + 1, deliver, receiver, *arguments)
 
-    def kept_of(self, kind: str) -> list[Kept]:
+    def kept_of(self, kind: str) -> list[HeldMessage]:
         """Remove and return the held messages of one type, and stop holding that type."""
         self.let_pass(kind)
         taken = [message for message in self.held if type(message.arguments[0]).__name__ == kind]
@@ -183,7 +183,7 @@ class ScriptedCluster(FaultyCluster):
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
         kind = type(arguments[0]).__name__
         if (kind, sender, receiver) in self.holding:
-            self.held.append(Kept(receiver, deliver, arguments))
+            self.held.append(HeldMessage(receiver, deliver, arguments))
         else:
             super().send(sender, receiver, deliver, *arguments)
 
@@ -232,11 +232,11 @@ class ScriptedCluster(FaultyCluster):
             self.note(f"{name} is down{f': {node.disk.refused}' if node.disk.refused else ''}")
 
 
-def play(script: str, vocabularies: Sequence[Vocabulary] = (LEDGER,)) -> str:
+def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> str:
     """Run a script and return it with the trace inserted after each command.
 
-    The first vocabulary is used unless the script names another application. Raise `Violation` if an invariant is
-    broken and `ValueError` for an unknown command.
+    The first vocabulary is used unless the script names another application. Raise `InvariantViolation` if an invariant
+    is broken and `ValueError` for an unknown command.
     """
     vocabulary = vocabularies[0]
     cluster: ScriptedCluster | None = None
@@ -269,7 +269,7 @@ def _heal_and_check(cluster: ScriptedCluster) -> None:
     cluster.checker.on_end(cluster.logs(), replicas)
 
 
-def _find_vocabulary(application: str, vocabularies: Sequence[Vocabulary]) -> Vocabulary:
+def _find_vocabulary(application: str, vocabularies: Sequence[ScriptVocabulary]) -> ScriptVocabulary:
     for vocabulary in vocabularies:
         if vocabulary.application == application:
             return vocabulary

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from es.machine import Machine
 from es.replication.timing import Timing
-from es.testing.cluster import Load
-from es.testing.coverage import Coverage, WatchedCluster
+from es.testing.cluster import Workload
+from es.testing.coverage import CoverageCluster, FaultCoverage
 from es.testing.faults import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.injector import CALMING_US, FaultInjector
@@ -42,13 +42,13 @@ class ScheduleResult:
     commands: int
     faults: int
     counts: Counter[str]
-    coverage: Coverage
+    coverage: FaultCoverage
 
 
 def run(
     seed: int,
     machines: Callable[[], Sequence[Machine]],
-    load: Load,
+    load: Workload,
     timing: Timing | None = None,
     profile: FaultProfile | None = None,
     trace: list[str] | None = None,
@@ -60,10 +60,10 @@ def run(
 
     Faults whose numbers are in `without` are skipped. A different `draw` keeps the faults and clients but changes
     message delays and losses. Trace lines and fault numbers are appended to `trace` and `struck` as they occur. Raise
-    `Violation` if an invariant is broken; exceptions from production code propagate.
+    `InvariantViolation` if an invariant is broken; exceptions from production code propagate.
     """
     profile = profile or FaultProfile.drawn(seed)
-    cluster = WatchedCluster(seed | draw << SEED_BITS, machines, load, timing or Timing(), profile)
+    cluster = CoverageCluster(seed | draw << SEED_BITS, machines, load, timing or Timing(), profile)
     cluster.trace = trace
     injector = FaultInjector(cluster, profile, seed, without, [] if struck is None else struck)
     cluster.run_for(FAULTY_US)
@@ -80,7 +80,7 @@ def run(
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
     cluster.checker.on_end(cluster.logs(), replicas)
     load.check(cluster)
-    coverage = Coverage(cluster.transitions, injector.faults, injector.pairs)
+    coverage = FaultCoverage(cluster.transitions, injector.faults, injector.pairs)
     return ScheduleResult(seed, commands, injector.faults.total(), cluster.counts, coverage)
 
 

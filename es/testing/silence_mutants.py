@@ -9,23 +9,23 @@ from collections.abc import Collection
 from typing import Any
 
 from es.replication.data_node import DataNode
-from es.replication.effects import Emit
-from es.replication.following import Following
-from es.replication.instant import Instant
-from es.replication.leading import Leading
+from es.replication.effects import EmitBeacon
+from es.replication.following import BackupRole
+from es.replication.instant import ClockReading
+from es.replication.leading import PrimaryRole
 from es.replication.messages import Beacon, BeaconAck, Granted, Member, Register
 from es.replication.replica import Replica
 from es.replication.transitions import Role
 from es.replication.witness import Witness
-from es.testing.faulty_cluster import FrozenTurn
+from es.testing.faulty_cluster import FrozenLoopIteration
 from es.testing.mutants import Mutant
 
 LONG_AGO_US = -(1 << 60)
 
 _replica_init = Replica.__init__
 _on_granted = Replica._on_granted
-_on_beacon = Following.on_beacon
-_on_beacon_ack = Leading.on_beacon_ack
+_on_beacon = BackupRole.on_beacon
+_on_beacon_ack = PrimaryRole.on_beacon_ack
 _adopt = DataNode.adopt
 _truncate_after = DataNode.truncate_after
 
@@ -36,13 +36,13 @@ def _start_without_grace(self: Replica, *arguments: Any) -> None:
     self.following.heard_us = LONG_AGO_US
 
 
-def _take_late_grant(self: Replica, granted: Granted, now: Instant) -> None:
+def _take_late_grant(self: Replica, granted: Granted, now: ClockReading) -> None:
     if self.following is not None and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING:
         self.following.heard_us = min(self.following.heard_us, now.boot_us - self.node.timing.grace_us)
     _on_granted(self, granted, now)
 
 
-def _use_sender_clock(self: Following, beacon: Beacon, now_us: int) -> None:
+def _use_sender_clock(self: BackupRole, beacon: Beacon, now_us: int) -> None:
     before_us = self._beacon_sent_us
     _on_beacon(self, beacon, now_us)
     if self._beacon_sent_us > before_us:
@@ -57,32 +57,32 @@ def _never_alive(self: Witness, primary: Member, now_us: int) -> bool:  # noqa: 
     return False
 
 
-def _lease_from_arrival(self: Leading, ack: BeaconAck, now: Instant) -> None:
+def _lease_from_arrival(self: PrimaryRole, ack: BeaconAck, now: ClockReading) -> None:
     _on_beacon_ack(self, ack._replace(sent_us=now.boot_us), now)
 
 
-def _lease_of(self: Leading, required: Collection[Member], now_us: int) -> bool:
+def _lease_of(self: PrimaryRole, required: Collection[Member], now_us: int) -> bool:
     newest = now_us - self.node.timing.lease_us
     beacons = {member: peer.beacon_us for member, peer in self.peers.items()}
     others = [member for member in required if member != self.node.me]
     return self.opened and all(beacons.get(member, LONG_AGO_US) > newest for member in others)
 
 
-def _read_without_pending(self: Leading, now_us: int) -> bool:
+def _read_without_pending(self: PrimaryRole, now_us: int) -> bool:
     assert self.node.register is not None
     return _lease_of(self, self.node.register.in_sync, now_us)
 
 
-def _emit_in_a_stall(self: Leading, now: Instant) -> None:
+def _emit_in_a_stall(self: PrimaryRole, now: ClockReading) -> None:
     node = self.node
     assert node.register is not None
     self._next_beacon_us = now.boot_us + node.timing.beacon_us
     head = node.chain.head
     beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, self._ts(now), now.boot_us)
-    node.out.append(Emit(beacon))
+    node.out.append(EmitBeacon(beacon))
 
 
-def _send_unless_halted(self: Replica, now: Instant) -> bool:  # noqa: ARG001 - patched signature
+def _send_unless_halted(self: Replica, now: ClockReading) -> bool:  # noqa: ARG001 - patched signature
     return self.role is not Role.HALTED
 
 
@@ -90,11 +90,11 @@ def _never_stalled(self: DataNode, now_us: int) -> bool:  # noqa: ARG001 - patch
     return False
 
 
-def _always_old(self: FrozenTurn, source: str, now_us: int) -> bool:  # noqa: ARG001 - patched signature
+def _always_old(self: FrozenLoopIteration, source: str, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
-def _skip_extension(self: Leading, extension_us: int, now: Instant) -> None:
+def _skip_extension(self: PrimaryRole, extension_us: int, now: ClockReading) -> None:
     """Never extend deadlines after an outage."""
 
 
@@ -120,7 +120,7 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     ),
     "silence by the primary's clock": Mutant(
         "R5", "a backup measures silence from the sender's timestamp in the beacon",
-        ((Following, "on_beacon", _use_sender_clock),),
+        ((BackupRole, "on_beacon", _use_sender_clock),),
     ),
     "witness grants without silence": Mutant(
         "R5", "the witness grants a prevote though it hears the primary", ((Witness, "_lives", _never_alive),)
@@ -130,22 +130,22 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     ),
     "lease from the arrival": Mutant(
         "R7", "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
-        ((Leading, "on_beacon_ack", _lease_from_arrival),),
+        ((PrimaryRole, "on_beacon_ack", _lease_from_arrival),),
     ),
     "read without the lease of pending": Mutant(
-        "R7", "reads ignore the lease of a pending backup", ((Leading, "may_read", _read_without_pending),)
+        "R7", "reads ignore the lease of a pending backup", ((PrimaryRole, "may_read", _read_without_pending),)
     ),
     "clock read once a turn": Mutant(
         "R7", "input drained after a freeze is processed with the clock reading from before it",
-        ((FrozenTurn, "is_old_for", _always_old),),
+        ((FrozenLoopIteration, "is_old_for", _always_old),),
     ),
     "speaks while stalled": Mutant(
         "R9", "a primary whose disk hangs keeps sending beacons and heartbeats",
-        ((Leading, "_emit_beacon", _emit_in_a_stall), (Replica, "speaks", _send_unless_halted)),
+        ((PrimaryRole, "_emit_beacon", _emit_in_a_stall), (Replica, "speaks", _send_unless_halted)),
     ),
     "stall never noticed": Mutant("R9", "slow writes are never detected", ((DataNode, "stalled", _never_stalled),)),
     "outage never extended": Mutant(
-        "R13", "outages are never logged, so holds expire during them", ((Leading, "_owe", _skip_extension),)
+        "R13", "outages are never logged, so holds expire during them", ((PrimaryRole, "_owe", _skip_extension),)
     ),
     "time of a deposed primary": Mutant(
         "R13", "an outage is measured from a deposed primary's log time instead of its successor's",

@@ -9,15 +9,15 @@ from heapq import heappop, heappush
 from typing import Any
 
 from es.replication.effects import WITNESS
-from es.replication.instant import Instant
-from es.testing.checker import Violation
+from es.replication.instant import ClockReading
+from es.testing.checker import InvariantViolation
 from es.testing.clock import SimulatedClock
 from es.testing.faults import CALM, FaultProfile
 
 LINK_US = (100, 1_500)
 
 
-class World:
+class SimulatedWorld:
     """A discrete-event simulation of time and the network.
 
     Time is in microseconds since the start, and all randomness comes from `seed`. `faults` sets the rates of lost,
@@ -54,14 +54,16 @@ class World:
         self.now_us = until_us
 
     def run_until(self, fact: Callable[[], bool], within_us: int, what: str) -> None:
-        """Advance time until `fact()` is true. Raise a liveness `Violation` if that takes longer than `within_us`."""
+        """Advance time until `fact()` is true. Raise a liveness `InvariantViolation` if that takes longer than
+        `within_us`.
+        """
         until_us = self.now_us + within_us
         while not fact():
             if self.now_us >= until_us:
-                raise Violation("liveness", f"{what} did not happen within {within_us // 1000} ms")
+                raise InvariantViolation("liveness", f"{what} did not happen within {within_us // 1000} ms")
             self.run_for(10_000)
 
-    def clock(self, process: str) -> Instant:
+    def clock(self, process: str) -> ClockReading:
         """Return the current clock reading of a process: a node, the witness or a workload's client."""
         clock = self._clocks.get(process) or self._clock_of(process)
         return clock.read(self.now_us)

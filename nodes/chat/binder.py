@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.part import Service, Surroundings
 from nodes.chat.principals import LOCKS, service_of
 from nodes.chat.reception import Asked
@@ -39,7 +39,7 @@ class Binder(Service):
         self._answer = around.reception.answer
         self.entries: dict[str, Entry] = {}
 
-    def on_request(self, asked: Asked, now: Instant) -> None:
+    def on_request(self, asked: Asked, now: ClockReading) -> None:
         """Handle a Register or Lookup request.
 
         If two processes register under one name, the later epoch wins and the other process gets OVERTAKEN.

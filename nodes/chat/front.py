@@ -11,9 +11,9 @@ from functools import partial
 from typing import Any, Final
 
 from es.codec import Batch
-from es.replication.effects import Answers, Refusal
-from es.replication.instant import Instant
-from es.replication.leading import Leading
+from es.replication.effects import Refusal, SendAnswers
+from es.replication.instant import ClockReading
+from es.replication.leading import PrimaryRole
 from nodes.chat.hub import Hub
 from nodes.chat.lines import Lines, forget
 from nodes.chat.metrics import HubMetrics
@@ -63,7 +63,7 @@ class ManagerFront(Front):
         self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
         for store in self._stores:
             self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._on_recent, store))
-        self._leading: Leading | None = None
+        self._leading: PrimaryRole | None = None
         self._register_us = self._load_us = 0
         self.metrics = (HubMetrics(self._hub),)
         self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
@@ -78,7 +78,7 @@ class ManagerFront(Front):
 
     # -- requests
 
-    def on_ready(self, now: Instant) -> None:
+    def on_ready(self, now: ClockReading) -> None:
         for asked in self._reception.requests(now):
             if not self._replica.active:
                 self._reception.answer(asked, NOT_ACTIVE)
@@ -86,7 +86,7 @@ class ManagerFront(Front):
             self._check_role(now)
             self._handle(asked, now)
 
-    def _handle(self, asked: Asked, now: Instant) -> None:
+    def _handle(self, asked: Asked, now: ClockReading) -> None:
         hub, answer, (session, who, _, encoding, request) = self._hub, self._reception.answer, asked
         match request:
             case Login(again, shown, counts):
@@ -134,7 +134,7 @@ class ManagerFront(Front):
             asked, OK, count=len(members), members=sorted(members)[:SHOWN_MAX], here=sorted(here)[:SHOWN_MAX]
         )
 
-    def on_answers(self, effect: Answers, now: Instant) -> None:
+    def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         for asked, outcome, _ in effect.answers:
             self._reply(asked, outcome)
 
@@ -151,7 +151,7 @@ class ManagerFront(Front):
         due_us = self._hub.deadline() if self._replica.active else None
         return self._lines.deadline() if due_us is None else min(due_us, self._lines.deadline())
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Load recent message numbers, expire subscriptions, deliver events and register with the binder."""
         self._lines.tick(now)
         self._check_role(now)
@@ -168,7 +168,7 @@ class ManagerFront(Front):
             self._register_us = now.boot_us + REGISTER_US
             self._lines.ask(BINDER, Register(self._own.requests, self._replica.node.epoch, self._own.http), now)
 
-    def _check_role(self, now: Instant) -> None:
+    def _check_role(self, now: ClockReading) -> None:
         """Reset the hub, dropping all subscriptions, whenever this server becomes or stops being the primary."""
         leading = self._replica.leading if self._replica.active else None
         if leading is not self._leading:
@@ -176,7 +176,7 @@ class ManagerFront(Front):
             self._hub.begin(now.boot_us)
             self._register_us = self._load_us = 0
 
-    def _on_recent(self, store: Principal, reply: Mapping[str, Any], now: Instant) -> None:
+    def _on_recent(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Handle a store's reply with its recent message numbers."""
         if reply.get("code") == OK:
             self._hub.load(store, reply["numbers"])

@@ -15,7 +15,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from es.codec import Batch
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.principals import ADVERTISER, USER
 from nodes.chat.recent_numbers import RecentNumbers
 from nodes.chat.wire import FOLLOWING, NOT_HERE, OK, QUORUM, Publish
@@ -341,7 +341,7 @@ class Hub(Generic[S]):
 
     # -- publishing
 
-    def publish(self, who: Principal, message: Publish, now: Instant) -> int | None:
+    def publish(self, who: Principal, message: Publish, now: ClockReading) -> int | None:
         """Queue a message (OP2) or advert (OP6) for every screen subscribed to the group.
 
         Return the number of user screens addressed (censors are not counted), or None if the group does not exist.

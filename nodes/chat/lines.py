@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.wire import question, said
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
@@ -23,7 +23,7 @@ UNHEARD_MAX: Final = 64
 
 REFRESH_US: Final = 250_000
 
-OnAnswer: TypeAlias = Callable[[Mapping[str, Any], Instant], None]
+OnAnswer: TypeAlias = Callable[[Mapping[str, Any], ClockReading], None]
 
 
 def asked_us(answer: Mapping[str, Any]) -> int:
@@ -31,7 +31,7 @@ def asked_us(answer: Mapping[str, Any]) -> int:
     return int(answer["transaction_id"])
 
 
-def forget(answer: Mapping[str, Any], now: Instant) -> None:
+def forget(answer: Mapping[str, Any], now: ClockReading) -> None:
     """Discard a reply. Servers and stores re-register periodically regardless of the binder's reply."""
 
 
@@ -52,7 +52,7 @@ class Lines:
         self._peers[peer] = endpoint, on_answer
         self._open(peer)
 
-    def ask(self, peer: Principal, request: Any, now: Instant) -> None:
+    def ask(self, peer: Principal, request: Any, now: ClockReading) -> None:
         """Send a request without retrying. It is dropped if the peer is not connected."""
         with suppress(zmq.Again):
             send_parts(self._sockets[peer], b"", question(request, str(now.boot_us)))
@@ -61,7 +61,7 @@ class Lines:
         """Return the boot time in µs at which `tick` is next due."""
         return self._refresh_us
 
-    def tick(self, now: Instant) -> None:
+    def tick(self, now: ClockReading) -> None:
         """Reconnect lost connections, and reopen all of them if a key has changed."""
         if now.boot_us < self._refresh_us:
             return
@@ -89,6 +89,6 @@ class Lines:
         self._loop.unregister(socket)
         socket.close()
 
-    def _on_readable(self, socket: Socket, on_answer: OnAnswer, now: Instant) -> None:
+    def _on_readable(self, socket: Socket, on_answer: OnAnswer, now: ClockReading) -> None:
         for frames in drain(socket):
             on_answer(said(frames[-1]), now)

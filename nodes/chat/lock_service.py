@@ -13,7 +13,7 @@ from prometheus_client.core import CounterMetricFamily
 from prometheus_client.metrics_core import Metric
 
 from es.errors import EsError
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.lines import asked_us
 from nodes.chat.locks import LockAnswer, Locks
 from nodes.chat.part import Service, Surroundings
@@ -50,7 +50,7 @@ class LockService(Service):
             around.lines.call(principals.server(server.name), server.requests, self._on_manager)
         around.lines.call(BINDER, around.config.part("binder").endpoint, self._on_binder)
 
-    def on_request(self, asked: Asked, now: Instant) -> None:
+    def on_request(self, asked: Asked, now: ClockReading) -> None:
         match asked.request:
             case Lock(group):
                 answer = self._locks.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
@@ -61,7 +61,7 @@ class LockService(Service):
             case _:
                 self._answer(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Answer waiting requests, obtain or confirm the epoch, and register with the binder."""
         for answer in self._locks.tick(now.boot_us):
             self._reply(answer)
@@ -90,7 +90,7 @@ class LockService(Service):
     def _reply(self, answer: LockAnswer[Asked]) -> None:
         self._answer(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
 
-    def _on_manager(self, reply: Mapping[str, Any], now: Instant) -> None:
+    def _on_manager(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Handle the manager's reply with the latest epoch. Raises Replaced if it is later than this service's."""
         epoch = reply.get("epoch")
         if reply.get("code") != OK or not isinstance(epoch, int):
@@ -102,6 +102,6 @@ class LockService(Service):
             raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")
         self._locks.confirm(asked_us(reply))
 
-    def _on_binder(self, reply: Mapping[str, Any], now: Instant) -> None:
+    def _on_binder(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         if reply.get("code") == OVERTAKEN:
             raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")

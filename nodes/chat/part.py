@@ -13,7 +13,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat import principals
 from nodes.chat.lines import Lines
 from nodes.chat.reception import Asked, Reception
@@ -51,11 +51,11 @@ class Service:
     door: str
     """Name of the service's listening socket in nodes.chat.roles."""
 
-    def on_request(self, asked: Asked, now: Instant) -> None:
+    def on_request(self, asked: Asked, now: ClockReading) -> None:
         """Handle an authorized request. Reply now or later with `Reception.answer`."""
         raise NotImplementedError
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Run periodic work at the end of a loop iteration."""
 
     def deadline(self) -> int | None:
@@ -90,7 +90,7 @@ class PartShell(Collector):
         others_us = min(self._env.lines.deadline(), self._authenticator.deadline())
         return others_us if service_us is None else min(service_us, others_us)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self._service.on_turn(now)
         self._env.lines.tick(now)
         if self._authenticator.tick(now):
@@ -106,7 +106,7 @@ class PartShell(Collector):
         router = sockets.request_router(self._context, endpoint, self._authenticator.security, name)
         self.doors.append(Door(name, router, self._authenticator, loop, self._context, self._on_ready))
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         for asked in self._env.reception.requests(now):
             self._service.on_request(asked, now)
 

@@ -6,7 +6,7 @@ from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.roles import ROLES
 from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, hear, verb_of
 from nodes.keys.principals import Principal
@@ -47,7 +47,7 @@ class Reception:
         self.refused: Counter[str] = Counter(dict.fromkeys((INVALID, FORBIDDEN, BUSY, PEER_GONE, PEER_FULL), 0))
         self._rates: OrderedDict[Principal, TokenBucket] = OrderedDict()
 
-    def requests(self, now: Instant) -> Iterator[Asked]:
+    def requests(self, now: ClockReading) -> Iterator[Asked]:
         """Yield the valid, authorized requests within the rate limit, and refuse all others."""
         listener = self._listener()
         for received in listener.messages():

@@ -10,7 +10,7 @@ from prometheus_client.core import HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 
 from es.log.directory_lock import DirectoryLock
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat import principals
 from nodes.chat.lines import forget
 from nodes.chat.messages_file import FileWorker, Job, MessagesFile, Page, Record
@@ -56,7 +56,7 @@ class StoreService(Service):
         around.lines.call(BINDER, around.config.part("binder").endpoint, forget)
         self._due_us = 0
 
-    def on_request(self, asked: Asked, now: Instant) -> None:
+    def on_request(self, asked: Asked, now: ClockReading) -> None:
         if self._worker.waiting >= WAITING_MAX:
             self._answer(asked, BUSY)
             return
@@ -73,7 +73,7 @@ class StoreService(Service):
                 send_reply = partial(self._answer, asked, OK)
                 self._worker.submit(lambda file: file.recent_numbers(), lambda numbers: send_reply(numbers=numbers))
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Every COPY_US, register with the binder and poll the other stores for new messages."""
         if now.boot_us < self._due_us:
             return
@@ -99,7 +99,7 @@ class StoreService(Service):
         self._worker.close()
         self._lock.release()
 
-    def _request_copy(self, peer: Principal, now: Instant) -> None:
+    def _request_copy(self, peer: Principal, now: ClockReading) -> None:
         """Request the messages that `peer` has received since it was last copied."""
 
         def ask(found: tuple[str, int]) -> None:
@@ -109,7 +109,7 @@ class StoreService(Service):
         if self._worker.waiting < WAITING_MAX:
             self._worker.submit(lambda file: file.copied(str(peer)), ask)
 
-    def _on_done(self, now: Instant) -> None:
+    def _on_done(self, now: ClockReading) -> None:
         self._worker.deliver()
 
     def _on_stored(self, asked: Asked, asked_us: int, code: str) -> None:
@@ -120,7 +120,7 @@ class StoreService(Service):
         records = [list(record) for record in page.records]
         self._answer(asked, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
 
-    def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: Instant) -> None:
+    def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Save a page of messages from another store, and request the next page if there is one."""
         if reply.get("code") != OK or not reply["records"]:
             return

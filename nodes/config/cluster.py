@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from es.errors import EsError
 from es.limits import MEMBERS_MAX
-from es.replication.timing import ORDERS, Order
+from es.replication.timing import ORDERS, IntervalConstraint
 from nodes.config.engine import EngineConfig
 from nodes.config.web import WebConfig
 
@@ -59,7 +59,7 @@ They avoid the ports of the servers and the witness, and the faculties' own endp
 
 FACULTIES_WITH_BASE_MAX = len(_FACULTY_HTTP_OFFSETS)
 
-TIMING_ORDERS = (*ORDERS, Order("retry", "answer"))
+TIMING_ORDERS = (*ORDERS, IntervalConstraint("retry", "answer"))
 """Pairs of timing settings in which the first must be shorter than the second (or equal, where allowed)."""
 
 
@@ -118,7 +118,7 @@ class Timing:
                 ("timing.hb_interval_ms", "timing.grace_ms"),
             )
 
-    def _check(self, order: Order) -> None:
+    def _check(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)
         if not order.holds(lesser_ms, greater_ms):

@@ -20,8 +20,8 @@ from nats.js.errors import NotFoundError
 from es.codec import prev_hash_of, stamp_of
 from es.engine.replica import EngineReplica
 from es.errors import RemoteProtocolError
-from es.replication.effects import WITNESS, Emit, Publish, Tell
-from es.replication.instant import Instant
+from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated, pack, sender_of, unpack
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.engine.stream import START, Place, Stream
@@ -47,7 +47,7 @@ class JetStream:
         own: ServerConfig,
         loop: Sources,
         replica: EngineReplica,
-        deliver: Callable[[Message, str, Instant], None],
+        deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         assert config.engine is not None
         self._engine = config.engine
@@ -75,19 +75,19 @@ class JetStream:
         self._thread = Thread(target=self._run, name="nats", daemon=True)
         self._thread.start()
 
-    def tick(self, now: Instant) -> None:
+    def tick(self, now: ClockReading) -> None:
         """Pass the current NATS error, if any, to the replica's status. Call this several times per second."""
         self._replica.trouble = self._trouble
 
-    def publish(self, effect: Publish) -> None:
+    def publish(self, effect: PublishFrame) -> None:
         """Queue a batch to be appended to the stream."""
         self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.frame)
 
-    def emit(self, effect: Emit) -> None:
+    def emit(self, effect: EmitBeacon) -> None:
         """Send a beacon to the other servers."""
         self._send_soon(TO_ALL, effect.beacon)
 
-    def tell(self, effect: Tell) -> None:
+    def tell(self, effect: SendMessage) -> None:
         """Queue a fetch from the stream, or send any other message to one or all of the other servers."""
         if isinstance(effect.message, Fetch):
             self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.message)
@@ -106,7 +106,7 @@ class JetStream:
         sending = self._send(f"{self._engine.stream}.{subject}", pack(message))
         asyncio.run_coroutine_threadsafe(sending, self._thread_loop)
 
-    def _drain_inbox(self, _: Instant) -> None:
+    def _drain_inbox(self, _: ClockReading) -> None:
         os.eventfd_read(self._inbox_fd)
         now = self._loop.clock()  # read the clock again, so that no beacon is received before it was sent
         while self._inbox:

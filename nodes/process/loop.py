@@ -25,7 +25,7 @@ from zmq.backend import zmq_poll
 
 from es.durability import DISK_REFUSES
 from es.errors import EsError
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.logs import logger
 from nodes.process.notify import Watchdog, notify
 
@@ -50,9 +50,9 @@ _NOBLOCK: Final = int(zmq.NOBLOCK)
 _NEVER: Final = 1 << 30
 
 
-def read_clock() -> Instant:
+def read_clock() -> ClockReading:
     """Return the current boot time and wall-clock time. The pure cores get all their times from here."""
-    return Instant(time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000, time.time_ns() // 1_000)
+    return ClockReading(time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000, time.time_ns() // 1_000)
 
 
 class Participant(Protocol):
@@ -62,7 +62,7 @@ class Participant(Protocol):
         """Return the latest boot time in µs by which `on_turn` must be called, or None if there is none."""
         ...
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Handle timers and send pending output. Called after all ready sources have been read."""
         ...
 
@@ -70,10 +70,10 @@ class Participant(Protocol):
 class Sources(Protocol):
     """The part of the event loop's interface that is needed to register sockets and file descriptors."""
 
-    clock: Callable[[], Instant]
+    clock: Callable[[], ClockReading]
 
     def register(
-        self, source: Socket | int, on_ready: Callable[[Instant], None], *, until_writable: bool = False
+        self, source: Socket | int, on_ready: Callable[[ClockReading], None], *, until_writable: bool = False
     ) -> None: ...
     def unregister(self, source: Socket | int) -> None: ...
     @property
@@ -86,10 +86,10 @@ class Loop:
     Sources can be registered before or while it runs, but not from other threads.
     """
 
-    def __init__(self, clock: Callable[[], Instant] = read_clock) -> None:
+    def __init__(self, clock: Callable[[], ClockReading] = read_clock) -> None:
         self.clock = clock
         self._epoll = select.epoll()
-        self._on_ready: dict[Socket | int, Callable[[Instant], None]] = {}
+        self._on_ready: dict[Socket | int, Callable[[ClockReading], None]] = {}
         self._sources: dict[int, Socket | int] = {}
         self._events: dict[Socket, int] = {}
         """The events that each socket is polled for."""
@@ -100,13 +100,13 @@ class Loop:
         self.ended_well = False
         """Whether `run` returned without an error."""
         self._previous_handlers: dict[signal.Signals, Any] = {}
-        self._signal_callbacks: dict[int, Callable[[Instant], None]] = {}
+        self._signal_callbacks: dict[int, Callable[[ClockReading], None]] = {}
         self._signalled: deque[int] = deque()
         self._wake_read, self._wake_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         self.register(self._wake_read, self._drain_wakeups)
 
     def register(
-        self, source: Socket | int, on_ready: Callable[[Instant], None], *, until_writable: bool = False
+        self, source: Socket | int, on_ready: Callable[[ClockReading], None], *, until_writable: bool = False
     ) -> None:
         """Call `on_ready(now)` in every iteration in which `source` is readable.
 
@@ -209,7 +209,7 @@ class Loop:
         for number in (signal.SIGTERM, signal.SIGINT):
             self._previous_handlers[number] = signal.signal(number, self._on_signal)
 
-    def on_signal(self, number: signal.Signals, act: Callable[[Instant], None]) -> None:
+    def on_signal(self, number: signal.Signals, act: Callable[[ClockReading], None]) -> None:
         """Handle a signal by calling `act` from the loop instead of stopping. Call this after `stop_on_signals`."""
         self._signal_callbacks[number] = act
         previous = signal.signal(number, self._queue_signal)
@@ -236,7 +236,7 @@ class Loop:
     def _queue_signal(self, number: int, frame: FrameType | None) -> None:
         self._signalled.append(number)
 
-    def _drain_wakeups(self, now: Instant) -> None:
+    def _drain_wakeups(self, now: ClockReading) -> None:
         os.read(self._wake_read, 4_096)
 
 

@@ -6,7 +6,7 @@ import os
 import socket
 from contextlib import suppress
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 
 SOCKET = os.environ.pop("NOTIFY_SOCKET", "")
 WATCHDOG_US = int(os.environ.pop("WATCHDOG_USEC", "0"))
@@ -28,7 +28,7 @@ class Watchdog:
         self._every_us = WATCHDOG_US // 2
         self._next_us = 0
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Send a ping if one is due. Call this at least once per second."""
         if self._every_us and now.boot_us >= self._next_us:
             self._next_us = now.boot_us + self._every_us

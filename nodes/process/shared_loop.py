@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from math import inf
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.logs import set_log_node
 from nodes.process.loop import Loop, Participant, Socket
 
@@ -25,11 +25,11 @@ class LoopPart:
         self._loop = loop
 
     def register(
-        self, source: Socket | int, on_ready: Callable[[Instant], None], *, until_writable: bool = False
+        self, source: Socket | int, on_ready: Callable[[ClockReading], None], *, until_writable: bool = False
     ) -> None:
         """Register a source like `Loop.register`, and schedule the participant whenever the source is ready."""
 
-        def deliver(now: Instant) -> None:
+        def deliver(now: ClockReading) -> None:
             self.was_called = True
             set_log_node(self.name)
             on_ready(now)
@@ -54,7 +54,7 @@ class SharedLoopParticipant:
     def deadline(self) -> float:
         return min(self._due_us, default=inf)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         for index, (part, participant) in enumerate(self._participants):
             if part.was_called or now.boot_us >= self._due_us[index]:
                 part.was_called = False

@@ -15,9 +15,9 @@ from prometheus_client.registry import Collector
 from es.codec import Batch
 from es.log.snapshot import Projection
 from es.machine import Machine
-from es.replication.effects import Answers
+from es.replication.effects import SendAnswers
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from nodes.process.loop import Loop
 from nodes.transport.door import Door
@@ -47,11 +47,11 @@ class Front:
     metrics: Sequence[Collector] = ()
     """Collectors to export on `/metrics` in addition to the server's own."""
 
-    def on_ready(self, now: Instant) -> None:
+    def on_ready(self, now: ClockReading) -> None:
         """Handle incoming client messages, which `door.messages()` returns."""
         raise NotImplementedError
 
-    def on_answers(self, effect: Answers, now: Instant) -> None:
+    def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         """Send answers to their clients. The events that they depend on have committed."""
         raise NotImplementedError
 
@@ -62,10 +62,10 @@ class Front:
         """Return the latest boot time (µs) at which `on_turn` must be called, or None if there is no deadline."""
         return None
 
-    def admit(self, now: Instant) -> object:
+    def admit(self, now: ClockReading) -> object:
         """Submit queued requests. Called at the end of each loop iteration, before its batch is sealed."""
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Send buffered replies. Called at the end of each loop iteration, after the batch is flushed."""
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:

@@ -7,7 +7,7 @@ from functools import partial
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
 from nodes.replication.application import Front
@@ -50,7 +50,7 @@ class ClientDoors:
         self._front.door = door(roles.REQUESTS, requests, on_ready=self._front.on_ready)
         self._doors.append(self._front.door)
 
-    def publish(self, now: Instant) -> None:
+    def publish(self, now: ClockReading) -> None:
         """Send the heartbeats that are due."""
         for beat in self._heartbeats.due(now):
             try:

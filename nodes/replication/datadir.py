@@ -13,14 +13,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from es.errors import EsError, LogDamaged, LogError, LogMissing, WrongCluster
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import ENGINE, Member, Register, unpack_register
 from es.replication.messages import members as in_sync
-from es.replication.witness import Known, known_by, may_have_changed, newest_known, seeded
+from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known, seeded
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.process.logs import READING, logger
 from nodes.replication import register_file
@@ -182,7 +182,7 @@ def save_known(server: ServerConfig, witness_data: Path) -> None:
             shutil.rmtree(place)
         copy = LmdbLog.create(place, log.identity)
         records = ((name, log.record(name)) for name in (REGISTER, PROPOSED))
-        copy.write(Write(records=[(name, record) for name, record in records if record is not None]))
+        copy.write(LogWrite(records=[(name, record) for name, record in records if record is not None]))
         copy.close()
     finally:
         log.close()
@@ -241,7 +241,7 @@ def _delete_known(config: ClusterConfig) -> None:
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
 
 
-def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, Known]]:
+def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
     """Yield the server's member identity and register records, or nothing if they are not on this machine."""
     saved = config.witness.data / KNOWN / server.name
     try:
@@ -279,7 +279,7 @@ def _empty_log_of(config: ClusterConfig, server: ServerConfig) -> Member | None:
     try:
         log = LmdbLog.open(server.data, readonly=True)
     except LogMissing:
-        log = LmdbLog.create(server.data, Identity(config.cluster_id, server.name, secrets.token_hex(8)))
+        log = LmdbLog.create(server.data, NodeIdentity(config.cluster_id, server.name, secrets.token_hex(8)))
     except LogDamaged:
         return None
     try:
@@ -290,7 +290,7 @@ def _empty_log_of(config: ClusterConfig, server: ServerConfig) -> Member | None:
     return None if has_history else Member(identity.node, identity.incarnation)
 
 
-def _check_owner(config: ClusterConfig, server: ServerConfig, identity: Identity) -> None:
+def _check_owner(config: ClusterConfig, server: ServerConfig, identity: NodeIdentity) -> None:
     _check_cluster(server.data, identity.cluster_id, config.cluster_id)
     if identity.node != server.name:
         raise WrongCluster(f"{server.data} belongs to server {identity.node!r}, not to {server.name!r}")

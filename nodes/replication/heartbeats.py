@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from es.names import TEXT_CHARS_MAX
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from nodes.replication.beats import Beat, encode_alive_beat, encode_node_beat
 
@@ -43,7 +43,7 @@ class Heartbeats:
         """Make the next heartbeat due immediately, for example after a role change."""
         self.next_us = 0
 
-    def due(self, now: Instant) -> list[bytes]:
+    def due(self, now: ClockReading) -> list[bytes]:
         """Return the encoded heartbeats that are due now."""
         if now.boot_us < self.next_us:
             return []
@@ -58,7 +58,7 @@ class Heartbeats:
             frames.append(encode_alive_beat(beat, is_central=self._is_central))
         return frames
 
-    def _beat(self, now: Instant) -> Beat:
+    def _beat(self, now: ClockReading) -> Beat:
         replica = self._replica
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"

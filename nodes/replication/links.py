@@ -15,8 +15,8 @@ from typing import Final
 import zmq
 
 from es.errors import RemoteProtocolError
-from es.replication.effects import WITNESS, Emit, Publish, Tell
-from es.replication.instant import Instant
+from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import (
     Ack,
     Batches,
@@ -60,7 +60,7 @@ class Links:
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
-        deliver: Callable[[Message, str, Instant], None],
+        deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         self._config = config
         self._own = own
@@ -94,7 +94,7 @@ class Links:
                 self._watch(sockets.batch_sub(context, other.batches, peer, security), roles.BATCHES, peer)
                 self._watch(sockets.beacon_sub(context, other.beacons, peer, security), roles.BEACONS, peer)
 
-    def _door(self, name: str, bound: Socket, on_ready: Callable[[Instant], None] | None = None) -> Door:
+    def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Door:
         door = Door(name, bound, self._authenticator, self._loop, self._context, on_ready)
         self._doors.append(door)
         return door
@@ -106,19 +106,19 @@ class Links:
         self._sources.append(source)
         return source
 
-    def tick(self, now: Instant) -> None:
+    def tick(self, now: ClockReading) -> None:
         """Reconnect sockets that libzmq has abandoned. Call this several times per second."""
         self.ignored["called again"] += self._calls.tick(now)
 
-    def publish(self, effect: Publish) -> None:
+    def publish(self, effect: PublishFrame) -> None:
         """Send a batch to all subscribers."""
         self._send(self._batches.socket, pack(effect.frame))
 
-    def emit(self, effect: Emit) -> None:
+    def emit(self, effect: EmitBeacon) -> None:
         """Send a beacon to all subscribers."""
         self._send(self._beacons.socket, pack(effect.beacon))
 
-    def tell(self, effect: Tell) -> None:
+    def tell(self, effect: SendMessage) -> None:
         """Send a message to one server or to the witness."""
         if isinstance(effect.message, TO_FOLLOWER):
             follower = self._followers.get(effect.node)
@@ -150,7 +150,7 @@ class Links:
     # Read the clock again after draining a socket. If this process was frozen, a beacon could otherwise be timestamped
     # before it was sent, and this server could take over while the primary's lease is still valid (R5, R7).
 
-    def _on_ready(self, source: Socket, door: str, peer: Principal, _: Instant) -> None:
+    def _on_ready(self, source: Socket, door: str, peer: Principal, _: ClockReading) -> None:
         sender = WITNESS if peer == principals.WITNESS else peer.name
         messages = drain(source)
         now = self._loop.clock()
@@ -163,7 +163,7 @@ class Links:
             else:
                 self.ignored["not its own"] += 1
 
-    def _on_repair(self, _: Instant) -> None:
+    def _on_repair(self, _: ClockReading) -> None:
         received = list(self._repair.messages())
         now = self._loop.clock()
         for one in received:

@@ -16,19 +16,19 @@ from pathlib import Path
 from threading import Condition, Thread
 
 from es.errors import LogWriteFailed
-from es.log.base import EventLog, Write
-from es.replication.effects import Persist
+from es.log.base import EventLog, LogWrite
+from es.replication.effects import PersistWrite
 
 QUEUE_MAX = 512
 """The maximum number of queued writes. The replica never requests nearly as many."""
 
 
-def merged(writes: Sequence[Write]) -> Write:
+def merged(writes: Sequence[LogWrite]) -> LogWrite:
     """Merge several writes into an equivalent single one. Only the first may truncate."""
     assert all(write.truncate_after is None for write in writes[1:])
     records = {name: value for write in writes for name, value in write.records}
     commits = [write.commit_seq for write in writes if write.commit_seq is not None]
-    return Write(
+    return LogWrite(
         batches=tuple(batch for write in writes for batch in write.batches),
         truncate_after=writes[0].truncate_after,
         commit_seq=max(commits, default=None),
@@ -43,7 +43,7 @@ class LogWriter:
         self._log = log
         self._quarantine = quarantine
         self._observe_seconds = observe_seconds
-        self._queue: deque[Persist] = deque()
+        self._queue: deque[PersistWrite] = deque()
         self._changed = Condition()
         self._finished_serial = 0
         self._failure: LogWriteFailed | None = None
@@ -52,7 +52,7 @@ class LogWriter:
         self._thread = Thread(target=self._run, name="log-writer", daemon=True)
         self._thread.start()
 
-    def submit(self, persist: Persist) -> None:
+    def submit(self, persist: PersistWrite) -> None:
         """Queue a write."""
         with self._changed:
             assert len(self._queue) < QUEUE_MAX, "the replica exceeded the write queue limit"
@@ -97,14 +97,14 @@ class LogWriter:
             if self._failure is not None:
                 return
 
-    def _take(self) -> list[Persist]:
+    def _take(self) -> list[PersistWrite]:
         """Dequeue the writes that can be merged. A truncation starts a new group, since it needs earlier writes."""
         group = [self._queue.popleft()]
         while self._queue and self._queue[0].write.truncate_after is None:
             group.append(self._queue.popleft())
         return group
 
-    def _write(self, group: Sequence[Persist]) -> None:
+    def _write(self, group: Sequence[PersistWrite]) -> None:
         write = merged([persist.write for persist in group])
         if write.truncate_after is not None:
             self._export_suffix(write.truncate_after)

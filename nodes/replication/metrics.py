@@ -16,8 +16,8 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from es.replication.data_node import NODE_WHYS
-from es.replication.effects import Answers, RoleChanged
-from es.replication.instant import Instant
+from es.replication.effects import RoleChanged, SendAnswers
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from es.replication.transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, DISK_BOUNDS_US, FAILOVER_BOUNDS_US, Histogram
@@ -52,7 +52,7 @@ class KernelMetrics(Collector):
     """
 
     def __init__(
-        self, node: str, replica: Replica, log_bytes: Callable[[], int], directory: Path, now: Instant
+        self, node: str, replica: Replica, log_bytes: Callable[[], int], directory: Path, now: ClockReading
     ) -> None:
         self._node = node
         self._replica = replica
@@ -75,7 +75,7 @@ class KernelMetrics(Collector):
         """Record the duration of one log write. Only the writer's thread may call this."""
         self._fsync.observe(int(seconds * 1e6))
 
-    def on_answers(self, effect: Answers, now: Instant) -> None:
+    def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         """Record that answers are being sent, for a committed batch or for reads."""
         if effect.batch is not None:
             self._commit.observe(now.boot_us - effect.sealed_us)
@@ -85,7 +85,7 @@ class KernelMetrics(Collector):
             self._phases["first_reply"].observe(now.boot_us - max(self._serving_since_us, requested_us))
             self._serving_since_us = None
 
-    def on_role(self, change: RoleChanged, now: Instant) -> None:
+    def on_role(self, change: RoleChanged, now: ClockReading) -> None:
         """Record a role change. A failover or switchover is counted when this server begins to serve."""
         if change.after in _STABLE_ROLES:
             self._role_changed_us = now.wall_us
@@ -99,7 +99,7 @@ class KernelMetrics(Collector):
             self._phases["promote"].observe(now.boot_us - promotion.began_us)
             self._serving_since_us = now.boot_us
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Expire old failovers, and note when the replay at startup has reached the commit point."""
         self.recent_failovers.expire(now)
         if self._replayed_us is None and not self._replica.node.lagging:

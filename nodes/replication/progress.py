@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from nodes.process.logs import READING, logger
 from nodes.process.notify import notify
@@ -15,13 +15,13 @@ EVERY_US: Final = 5_000_000
 class Progress:
     """Report a replica's progress every EVERY_US, and notify systemd once it has replayed its log."""
 
-    def __init__(self, replica: Replica, now: Instant) -> None:
+    def __init__(self, replica: Replica, now: ClockReading) -> None:
         self._replica = replica
         self._next_us = now.boot_us + EVERY_US
         self._logged_seq = 0
         self._is_ready = False
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Log what the server is waiting for and, while it is behind, how much of the log it has applied."""
         replica, node = self._replica, self._replica.node
         if not self._is_ready and not node.lagging:

@@ -15,7 +15,7 @@ from prometheus_client.metrics_core import Metric
 
 from es.codec import Batch
 from es.replication import events
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 
 FAILOVERS_MAX: Final = 32
@@ -39,7 +39,7 @@ class RecentFailovers:
         self._epoch = 0
         self._failovers: tuple[_Failover, ...] = ()  # replaced, never mutated: the exporter's thread reads it
 
-    def on_committed(self, batches: Sequence[Batch], now: Instant) -> None:
+    def on_committed(self, batches: Sequence[Batch], now: ClockReading) -> None:
         """Record the failovers among newly committed batches. Switchovers and restarts are not failovers."""
         replica = self._replica
         for batch in batches:
@@ -56,7 +56,7 @@ class RecentFailovers:
             failover = _Failover(batch.epoch, started.primary, batch.ts_us, started.silence_ms * 1_000, promote_us)
             self._failovers = (*self._failovers, failover)[-FAILOVERS_MAX:]
 
-    def expire(self, now: Instant) -> None:
+    def expire(self, now: ClockReading) -> None:
         """Drop failovers that are older than `EXPORTED_FOR_US`."""
         self._failovers = tuple(each for each in self._failovers if now.wall_us - each.wall_us < EXPORTED_FOR_US)
 

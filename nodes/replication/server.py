@@ -18,17 +18,17 @@ from typing import TYPE_CHECKING, Final
 from es.errors import Halted
 from es.log.base import EventLog
 from es.replication.effects import (
-    Answers,
     Committed,
     Effect,
-    Emit,
+    EmitBeacon,
     Halt,
-    Persist,
-    Publish,
+    PersistWrite,
+    PublishFrame,
     RoleChanged,
-    Tell,
+    SendAnswers,
+    SendMessage,
 )
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Message, StateDigest
 from es.replication.replica import Replica
 from es.replication.transitions import Role
@@ -127,7 +127,7 @@ class Server:
         due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self.front.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Admit queued requests, seal them into one batch, run timers and send replies."""
         self.front.admit(now)
         if effects := self.replica.flush(now):
@@ -142,7 +142,7 @@ class Server:
         if self._is_ending and self.replica.has_left(now):
             self._loop.stop()
 
-    def _on_heartbeat(self, now: Instant) -> None:
+    def _on_heartbeat(self, now: ClockReading) -> None:
         """Publish a heartbeat and do the other periodic work."""
         self._clients.publish(now)
         self._links.tick(now)
@@ -154,17 +154,17 @@ class Server:
         if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
             reopen(self._loop, self._close_sockets, self._open_sockets)
 
-    def leave(self, now: Instant) -> None:
+    def leave(self, now: ClockReading) -> None:
         """Handle SIGUSR1: hand over the primary role, if this server has it, and keep running."""
         self._carry_out(self.replica.leave(now), now)
 
-    def end(self, now: Instant) -> None:
+    def end(self, now: ClockReading) -> None:
         """Handle SIGTERM: leave the cluster gracefully. The loop stops once no other node depends on this server."""
         if not self._is_ending:
             self._is_ending = True
             self._carry_out(self.replica.leave(now, ends=True), now)
 
-    def _on_message(self, message: Message, sender: str, now: Instant) -> None:
+    def _on_message(self, message: Message, sender: str, now: ClockReading) -> None:
         if isinstance(message, Checkpointed):
             self._send(self._checkpoints.on_message(message, now))
         elif isinstance(message, StateDigest):
@@ -172,28 +172,28 @@ class Server:
         else:
             self._carry_out(self.replica.step(message, sender, now), now)
 
-    def _on_written(self, now: Instant) -> None:
+    def _on_written(self, now: ClockReading) -> None:
         self._carry_out(self.replica.persisted(self._writer.finished(), now), now)
 
     # -- effects
 
-    def _carry_out(self, effects: Sequence[Effect], now: Instant) -> None:
+    def _carry_out(self, effects: Sequence[Effect], now: ClockReading) -> None:
         for effect in effects:
             match effect:
-                case Persist():
+                case PersistWrite():
                     self._writer.submit(effect)
-                case Publish():
+                case PublishFrame():
                     self._links.publish(effect)
-                case Answers():
+                case SendAnswers():
                     self.metrics.on_answers(effect, now)
                     self.front.on_answers(effect, now)
                 case Committed(batches):
                     self.front.on_committed(batches)
                     self.metrics.recent_failovers.on_committed(batches, now)
                     self._checkpoints.on_committed(batches, now)
-                case Tell():
+                case SendMessage():
                     self._links.tell(effect)
-                case Emit():
+                case EmitBeacon():
                     self._links.emit(effect)
                 case RoleChanged():
                     self._on_role(effect, now)
@@ -202,11 +202,11 @@ class Server:
                 case Halt(_, sentence):
                     raise Halted(sentence)
 
-    def _send(self, messages: Iterable[Tell]) -> None:
+    def _send(self, messages: Iterable[SendMessage]) -> None:
         for message in messages:
             self._links.tell(message)
 
-    def _on_role(self, change: RoleChanged, now: Instant) -> None:
+    def _on_role(self, change: RoleChanged, now: ClockReading) -> None:
         self.metrics.on_role(change, now)
         self._heartbeats.hasten()
         logger().info(

@@ -13,9 +13,9 @@ from prometheus_client.registry import Collector
 from es.errors import Halted, LogMissing, RemoteProtocolError, WrongCluster
 from es.log.directory_lock import DirectoryLock
 from es.replication.effects import Halt
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, pack, unpack, unpack_register
-from es.replication.witness import WITNESS_WHYS, Reply, Save, Witness, WitnessEffect
+from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
@@ -71,7 +71,7 @@ class WitnessShell(Collector):
         """Return the time of the next check for changed keys, the witness's only timer."""
         return self._authenticator.deadline()
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Reopen the socket if the keys have changed."""
         if self._authenticator.tick(now):
             reopen(self._loop, self._close_door, self._open)
@@ -95,7 +95,7 @@ class WitnessShell(Collector):
         router = sockets.witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
         self._door = Door(roles.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready)
 
-    def _on_ready(self, _: Instant) -> None:
+    def _on_ready(self, _: ClockReading) -> None:
         assert self._door is not None
         for received in self._door.messages():
             route, session, frames = received.route, received.session, received.frames
@@ -119,7 +119,7 @@ class WitnessShell(Collector):
 
     def _carry_out(self, effect: WitnessEffect, session: Session) -> None:
         match effect:
-            case Save(register):
+            case SaveRegister(register):
                 register_file.save(self._path, register.pack())
                 logger().info(
                     "register changed",
@@ -127,7 +127,7 @@ class WitnessShell(Collector):
                     primary=register.primary.node,
                     in_sync=[member.node for member in register.in_sync],
                 )
-            case Reply(_, message):
+            case SendReply(_, message):
                 self._reply(session, pack(message))
             case Halt(_, sentence):
                 raise Halted(f"{self._path}: {sentence}")

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, Protocol
 
 from zmq.utils import z85
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.followed_keys import CHECK_US
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import fingerprint_of
@@ -124,7 +124,7 @@ class Authenticator:
         """Return the boot time in µs at which `tick` is next due."""
         return self._check_us
 
-    def tick(self, now: Instant) -> bool:
+    def tick(self, now: ClockReading) -> bool:
         """Reload changed keys from disk and close connections that use revoked keys.
 
         Return True if all sockets must be reopened, because this process's own key or the key of a peer it connects to
@@ -149,7 +149,7 @@ class Authenticator:
         if self._owns_gate:
             self._gate.close()
 
-    def _user_id_of(self, listener: str, credential: bytes, address: str, now: Instant) -> str | None:
+    def _user_id_of(self, listener: str, credential: bytes, address: str, now: ClockReading) -> str | None:
         """Return the User-Id for a connecting peer's key, or record a refusal and return None."""
         key = fingerprint_of(credential)
         assert isinstance(self.security, Curve)

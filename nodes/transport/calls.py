@@ -13,7 +13,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import Sources, drain
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor
@@ -55,7 +55,7 @@ class Calls:
         socket.disable_monitor()
         state.events.close()
 
-    def tick(self, now: Instant) -> int:
+    def tick(self, now: ClockReading) -> int:
         """Reconnect sockets that libzmq has abandoned and return their number.
 
         Call this several times per second.
@@ -72,7 +72,7 @@ class Calls:
                 logger().warning("reconnecting to a peer that sent invalid data", endpoint=endpoint)
         return len(abandoned)
 
-    def _on_ready(self, state: _OutgoingConnection, now: Instant) -> None:
+    def _on_ready(self, state: _OutgoingConnection, now: ClockReading) -> None:
         for frames in drain(state.events):
             event, _ = event_of(frames)
             state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None

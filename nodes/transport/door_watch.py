@@ -9,7 +9,7 @@ from typing import NamedTuple, Protocol
 import zmq
 from zmq.backend import zmq_poll
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.loop import drain, read_clock
 from nodes.transport import refusals, tcp
 from nodes.transport.connection_bounds import ConnectionBounds, Excess
@@ -56,7 +56,7 @@ class DoorWatch:
         self._handshakes = 0
         self._failure_reason: str | None = None
 
-    def on_ready(self, now: Instant) -> None:
+    def on_ready(self, now: ClockReading) -> None:
         """Process pending monitor events.
 
         A single libzmq thread serves the socket, so a failure event is immediately followed by the disconnect event of
@@ -84,7 +84,7 @@ class DoorWatch:
         """Return whether the connection is open, even if it was accepted before monitoring began."""
         return fd in self._open or tcp.address_of(fd) != tcp.UNKNOWN_ADDRESS
 
-    def _on_end(self, fd: int, now: Instant) -> None:
+    def _on_end(self, fd: int, now: ClockReading) -> None:
         ended, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
         why, self._failure_reason = self._failure_reason, None
         self._bounds.ended(fd)

@@ -12,7 +12,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import Sources, drain
 from nodes.transport.inbound_bounds import InboundBounds
@@ -29,7 +29,7 @@ CURVE: Final = b"CURVE"
 ENVELOPE_FRAMES: Final = 2
 """Length of the reply envelope that starts a ZAP request: a routing id and an empty frame."""
 
-Judge = Callable[[str, bytes, str, Instant], str | None]
+Judge = Callable[[str, bytes, str, ClockReading], str | None]
 """Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
@@ -71,7 +71,7 @@ class Gate:
             self._loop.unregister(self._zap)
             self._zap.close()
 
-    def _on_request(self, now: Instant) -> None:
+    def _on_request(self, now: ClockReading) -> None:
         assert self._zap is not None
         for frames in drain(self._zap):
             if self.is_shut:
@@ -81,7 +81,7 @@ class Gate:
             with suppress(zmq.Again):  # the peer has disconnected in the meantime
                 self._zap.send_multipart((*envelope, *reply), zmq.NOBLOCK)
 
-    def _reply(self, request: list[bytes], now: Instant) -> tuple[bytes, ...]:
+    def _reply(self, request: list[bytes], now: ClockReading) -> tuple[bytes, ...]:
         """Return the reply to a ZAP request.
 
         Request: version, request id, domain, address, identity, mechanism, credentials. Reply: version, request id,

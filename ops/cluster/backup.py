@@ -21,7 +21,7 @@ import click
 from es.codec import Batch
 from es.durability import flush_directory
 from es.errors import LogContradicted, LogDamaged, LogMissing
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from nodes.config.cluster import ClusterConfig
@@ -115,7 +115,7 @@ def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
     try:
         copy = LmdbLog.open(target / LOG)
     except LogMissing:
-        copy = LmdbLog.create(target / LOG, Identity(cluster_id, "backup", secrets.token_hex(8)))
+        copy = LmdbLog.create(target / LOG, NodeIdentity(cluster_id, "backup", secrets.token_hex(8)))
     with closing(copy), opened(source) as log:
         head = copy.head()
         last = log.batch_at(head.seq)
@@ -129,7 +129,7 @@ def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
 
 def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
     while some := tuple(islice(batches, BATCHES_AT_ONCE)):
-        log.write(Write(some, commit_seq=some[-1].last_seq))
+        log.write(LogWrite(some, commit_seq=some[-1].last_seq))
 
 
 def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
@@ -156,7 +156,7 @@ def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = No
 
 
 def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
-    identity = Identity(config.cluster_id, config.preferred, secrets.token_hex(8))
+    identity = NodeIdentity(config.cluster_id, config.preferred, secrets.token_hex(8))
     with opened(copy) as log, closing(LmdbLog.create(data, identity)) as restored:
         _append(restored, committed(log, commit_seq=seq))
 

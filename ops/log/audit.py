@@ -17,7 +17,7 @@ from es.codec import Batch
 from es.errors import LogDamaged
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
-from es.replication.history import BrokenRule, History
+from es.replication.history import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.cluster.this_machine import is_here, log_elsewhere
 from ops.log.backup_directory import check_marker
@@ -200,7 +200,7 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
-    others = History(), Past()
+    others = LogInvariantChecker(), Past()
     broken: list[BrokenRule] = []
 
     def batches() -> Iterator[Batch]:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from es.log.chain import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from ops.log.reader import committed
@@ -31,7 +31,7 @@ class FollowedLog:
         data_dir: Path,
         tell: Callable[[str], None],
         clock: Callable[[], float] = time.monotonic,
-        after: Head = EMPTY,
+        after: LogHead = EMPTY,
     ) -> None:
         """Open the log; `clock` returns seconds. Raise LogError or PermissionError."""
         self._data_dir = data_dir

@@ -8,7 +8,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from ops.log.follow import FollowedLog
 
 POLL_S: Final = 0.2
@@ -31,7 +31,7 @@ class News(NamedTuple):
     trouble: str | None = None
 
 
-def news_of(data_dir: Path, after: Head = EMPTY) -> Iterator[News]:
+def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[News]:
     """Yield the batches that follow `after`, then poll for more every POLL_S. Errors of `FollowedLog` propagate."""
     notices: list[str] = []
     troubles = 0

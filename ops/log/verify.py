@@ -11,10 +11,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from es.log.base import EventLog, Identity
+from es.log.base import EventLog, NodeIdentity
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, contradiction
 from es.log.snapshot import SnapshotUnusable, is_replayed
-from es.log.verify import Report, verify_in_child
+from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.applications import projections_of
@@ -47,7 +47,7 @@ class Verification:
     by, places   the servers that signed them, and where they were found
     """
 
-    report: Report
+    report: VerificationReport
     findings: tuple[str, ...]
     snapshots: tuple[str, ...]
     damaged: tuple[str, ...]
@@ -109,7 +109,7 @@ def _wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterat
                 yield f"{path} does not match the log at seq {snapshot.seq}: delete it, and restart the server"
 
 
-def _foreign_config(identity: Identity, config: ClusterConfig | None) -> Iterator[str]:
+def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Iterator[str]:
     """Yield a message if the configuration belongs to another cluster. It is unsigned, so this proves no tampering."""
     if config is not None and identity.cluster_id != config.cluster_id:
         yield (

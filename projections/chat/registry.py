@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from es.codec import Plain
-from es.machine import Accepted, Answered, Decision, Event, Refused
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from projections.chat.events import (
     EpochBegun,
     GroupCreated,
@@ -121,10 +121,10 @@ class Registry:
 
     def decide(self, command: Command, now_us: int) -> Decision:
         if isinstance(command.request, Confirm):
-            return Answered(RegistryAnswer(OK, epoch=self.epoch))
+            return ReadResult(RegistryAnswer(OK, epoch=self.epoch))
         found = self._decide(command.request)
         if isinstance(found, RegistryAnswer):
-            return Answered(found) if found.code == OK else Refused(found)
+            return ReadResult(found) if found.code == OK else Refused(found)
         epoch = found.epoch if isinstance(found, EpochBegun) else 0
         return Accepted((event_of(found, command.actor),), RegistryAnswer(OK, epoch=epoch))
 

@@ -8,7 +8,7 @@ from typing import Final
 import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
-from es.machine import Accepted, Answered, Decision, Event, Refused
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.names import is_name
 from projections.rooms import commands, events
 from projections.rooms.capacity import Lack, lack_for_list
@@ -39,22 +39,22 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
     transaction_id, name, rooms, actor, renames = command
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
         if not is_name(value) and not (field == "semester" and name in state.terms):
-            return Answered(bad_name_result(transaction_id, field, value))
+            return ReadResult(bad_name_result(transaction_id, field, value))
     try:
         listed = Catalog.listed(rooms)
     except CatalogInvalid as error:
-        return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
+        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
     done = Done(transaction_id, name)
     previous = state.act(actor, request_id := request_id_of(transaction_id))
     if previous is not None:
         # Older versions sorted every list, so the id of the sorted list is also accepted.
         if previous.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):
             other = "this id was already used with a different list of rooms"
-            return Answered(invalid(transaction_id, commands.CONFLICT, other))
-        return Answered(done, previous.seq)
+            return ReadResult(invalid(transaction_id, commands.CONFLICT, other))
+        return ReadResult(done, previous.seq)
     if name in state.closed_terms:
         closed = term_reason("the term (semester)", name, "is closed")
-        return Answered(invalid(transaction_id, commands.TERM_CLOSED, closed))
+        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed))
     term, released = state.terms.get(name), []
     if term is None:
         new_events = opening(state, Term(name, state.terms_ever + 1, listed), actor, request_id)
@@ -63,9 +63,9 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
         try:
             catalog = listed if term.is_untouched else term.catalog.relisted(listed, names)
         except CatalogInvalid as error:
-            return Answered(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
+            return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
         if catalog.catalog_id == term.catalog.catalog_id:
-            return Answered(done)
+            return ReadResult(done)
         changed = list(_affected_allocations(state, term, catalog))
         if term.catalog.is_sample:
             released = [_released(allocation, actor) for allocation, _ in changed]
@@ -73,7 +73,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
                 return Refused(Result(transaction_id, commands.UNAVAILABLE, *obstacle))
         elif changed:
             taken = _must_stay(state, term, listed, names, *changed[0])
-            return Answered(Result(transaction_id, commands.INVALID, commands.NOT_FREE, taken))
+            return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, taken))
         positions = tuple(sorted(map(term.catalog.ids.index, names)))
         relisted = events.TermRelisted(term.number, catalog.catalog_id, listed.catalog_id, positions)
         new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]

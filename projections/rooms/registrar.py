@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from es.machine import Accepted, Answered, Decision
+from es.machine import Accepted, Decision, ReadResult
 from es.names import is_name
 from projections.rooms import commands, events, outcome
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
@@ -22,11 +22,11 @@ def release(state: Inventory, command: Release) -> Decision:
     """
     field = _bad_release_field(command)
     if field is not None:
-        return Answered(bad_field_result(command.transaction_id, field))
+        return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
     stored = state.finished(command.faculty_id, request_id)
     if stored is None or stored.ending != outcome.CONFIRMED:
-        return Answered(
+        return ReadResult(
             Result(
                 command.transaction_id, commands.INVALID, commands.UNKNOWN_TRANSACTION,
                 "no confirmed allocation with this id is known",
@@ -34,27 +34,27 @@ def release(state: Inventory, command: Release) -> Decision:
         )  # fmt: skip
     done = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
     if stored.released_seq:
-        return Answered(done, stored.released_seq)
+        return ReadResult(done, stored.released_seq)
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
-        return Answered(bad_name_result(command.transaction_id, "reason", command.reason))
+        return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
     return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), done)
 
 
 def close_term(state: Inventory, command: CloseTerm) -> Decision:
     """Close a term, ending its holds and discarding its transactions (A10). A retry gets the first reply."""
     if not is_text(command.actor) or not is_text(command.term):
-        return Answered(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
+        return ReadResult(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
     term = state.terms.get(command.term)
     if term is not None:
         event = event_of(events.TermClosed(term.number), command.actor, "")
         return Accepted((event,), _closed(command.term, term.closure(0)))
     closure = state.closed_terms.get(command.term)
     if closure is not None:
-        return Answered(_closed(command.term, closure), closure.seq)
+        return ReadResult(_closed(command.term, closure), closure.seq)
     never = "was ever opened; open terms" if state.terms else "was ever opened"
     reason = term_reason("no term (semester)", command.term, never, state.terms)
-    return Answered(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
+    return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
 
 
 def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
@@ -64,7 +64,7 @@ def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
     """
     term = None if command.term is None else state.terms.get(command.term)
     if term is not None and command.code in term.alerts:
-        return Answered(None)
+        return ReadResult(None)
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
 
 

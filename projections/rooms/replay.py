@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from es.codec import Batch, decode_batch, is_canonical
 from es.machine import UnknownEvent
 from es.replication.fold import Fold
-from es.replication.history import BrokenRule, History
+from es.replication.history import BrokenRule, LogInvariantChecker
 from projections.rooms.catalog import default_catalog
 from projections.rooms.checker import RoomsChecker
 from projections.rooms.chronicle import Chronicle
@@ -20,7 +20,7 @@ class VerifiedReplay:
     def __init__(self) -> None:
         self.state = Fold([Rooms(default_catalog())])  # the settings affect decisions only, and a replay makes none
         self.history = Chronicle()
-        self._epochs = History()
+        self._epochs = LogInvariantChecker()
         self._rooms = RoomsChecker()
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field, fields
 from hashlib import sha256
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from es.codec import GENESIS_HASH, Batch, Entry
+from es.codec import GENESIS_HASH, Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
@@ -202,7 +202,7 @@ class RequestTimings:
                 self._on_event(entry, batch)
         checkpoint.seq, checkpoint.hash = batch.last_seq, batch.hash
 
-    def _on_kernel_event(self, entry: Entry, batch: Batch) -> None:
+    def _on_kernel_event(self, entry: LogEntry, batch: Batch) -> None:
         event = kernel.read(entry)
         if isinstance(event, kernel.EpochStarted) and event.cause == "failover":
             seq = batch.first_seq + entry.offset
@@ -210,7 +210,7 @@ class RequestTimings:
                 Recovery(batch.epoch, event.primary, seq, batch.ts_us, event.silence_ms, event.promote_ms)
             )
 
-    def _on_event(self, entry: Entry, batch: Batch) -> None:
+    def _on_event(self, entry: LogEntry, batch: Batch) -> None:
         match record_of(entry):
             case events.TermOpened(term, number):
                 self._terms[number] = term
@@ -230,7 +230,7 @@ class RequestTimings:
                 return
         self._note_first_event(batch)
 
-    def _on_asked(self, record: events.Reserved | events.Denied, entry: Entry, batch: Batch) -> Request:
+    def _on_asked(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> Request:
         row = self._row_of(record.faculty_id, entry.request_id)
         row.program_id = record.program_id
         row.program = self._programs[record.faculty_id, record.program_id]
@@ -238,7 +238,7 @@ class RequestTimings:
         row.classrooms, row.labs = record.asked_classrooms, record.asked_labs
         return row
 
-    def _on_end(self, row: Request, status: str, entry: Entry, batch: Batch) -> None:
+    def _on_end(self, row: Request, status: str, entry: LogEntry, batch: Batch) -> None:
         row.seq, row.epoch = batch.first_seq + entry.offset, batch.epoch
         row.ended = status
 

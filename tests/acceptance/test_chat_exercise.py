@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat.caller import Caller, Failed
 from nodes.chat.hub import Hub
 from nodes.chat.principals import LOCKS, MANAGER
@@ -181,7 +181,7 @@ def test_12_where_a_filter_by_content_would_spare_most__all_messages_of_one_user
         count = 0
         for author in authors:
             for number, group in enumerate(groups):
-                hub.publish(author, Publish(group, number, "text"), Instant(0, 0))
+                hub.publish(author, Publish(group, number, "text"), ClockReading(0, 0))
                 heard = sum(delivery.session == "reader" for delivery in hub.deliveries())
                 count += heard if not is_wanted(author, group) else 0
         return count

@@ -17,7 +17,7 @@ from typing import Final
 import click
 
 from es.codec import Batch, BatchBuilder
-from es.log.base import EMPTY, Head, Write
+from es.log.base import EMPTY, LogHead, LogWrite
 from es.log.chain import head_of
 from es.log.lmdb_log import LmdbLog
 from es.machine import Accepted
@@ -68,7 +68,7 @@ def fill(directory: Path, transactions: int) -> None:
         batches = _History(rooms_of(config), config.faculties, first_us).batches(started, transactions)
         while portion := tuple(islice(batches, WRITTEN_BATCHES)):
             for log in logs:
-                log.write(Write(portion, commit_seq=portion[-1].last_seq))
+                log.write(LogWrite(portion, commit_seq=portion[-1].last_seq))
         click.echo(f"{transactions} transactions, {logs[0].head().seq} events")
 
 
@@ -78,7 +78,7 @@ class _History:
     def __init__(self, rooms: Rooms, faculties: Sequence[FacultyConfig], first_us: int) -> None:
         self._rooms = rooms
         self._faculties = faculties
-        self._end = Head(0, FIRST_EPOCH, EMPTY.hash, first_us)
+        self._end = LogHead(0, FIRST_EPOCH, EMPTY.hash, first_us)
 
     def batches(self, started: kernel.EpochStarted, transactions: int) -> Iterator[Batch]:
         """A new epoch, then all transactions. Each is accepted in the batch after that of its request."""

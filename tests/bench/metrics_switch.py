@@ -16,8 +16,8 @@ from pathlib import Path
 from threading import Thread
 from typing import Any, Final, NamedTuple
 
-from es.replication.effects import Answers
-from es.replication.instant import Instant
+from es.replication.effects import SendAnswers
+from es.replication.instant import ClockReading
 from nodes.replication.metrics import KernelMetrics
 from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.server.metrics import ServerMetrics
@@ -67,8 +67,10 @@ class Switch:
 
         return switched
 
-    def _counted(self, on_answers: Callable[[Any, Answers, Instant], None]) -> Callable[[Any, Answers, Instant], None]:
-        def counted(core: Any, effect: Answers, now: Instant) -> None:
+    def _counted(
+        self, on_answers: Callable[[Any, SendAnswers, ClockReading], None]
+    ) -> Callable[[Any, SendAnswers, ClockReading], None]:
+        def counted(core: Any, effect: SendAnswers, now: ClockReading) -> None:
             self.answers += len(effect.answers)
             on_answers(core, effect, now)
 

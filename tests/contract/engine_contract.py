@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import pytest
 
 from es.codec import Batch, decode_batch
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from es.log.chain import head_of
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Member, Message, Outdated
 from tests.contract.chains import IDENTITY, chain, datas
@@ -36,7 +36,7 @@ def append(batch: Batch) -> Frame:
     return Frame(CLUSTER, EPOCH, 0, batch.data)
 
 
-def read(after: Head = EMPTY) -> Fetch:
+def read(after: LogHead = EMPTY) -> Fetch:
     return Fetch(CLUSTER, EPOCH, Member("a", "1"), after.seq, after.hash)
 
 
@@ -50,7 +50,7 @@ def answers(engine: Engine, server: str, *asked: Frame | Fetch) -> list[Message]
     return [engine.hear(server) for _ in asked]
 
 
-def what_follows(engine: Engine, server: str, after: Head = EMPTY) -> list[bytes]:
+def what_follows(engine: Engine, server: str, after: LogHead = EMPTY) -> list[bytes]:
     """What a server reads up to the end."""
     found: list[bytes] = []
     while True:

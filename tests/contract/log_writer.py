@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 from es.errors import LogWriteFailed
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from tests.contract.chains import chain
 
@@ -26,7 +26,7 @@ def main() -> None:
     say("open")
     for _ in range(writes) if writes else itertools.count():
         try:
-            head = log.write(Write(chain(batches_a_write, log.head(), body_bytes=200)))
+            head = log.write(LogWrite(chain(batches_a_write, log.head(), body_bytes=200)))
         except LogWriteFailed as failure:
             say(f"failed {failure.code}")
             again = "refused" if refuses(log) else "taken"
@@ -37,7 +37,7 @@ def main() -> None:
 
 def refuses(log: LmdbLog) -> bool:
     try:
-        log.write(Write(records=[("promised", b"1")]))
+        log.write(LogWrite(records=[("promised", b"1")]))
     except LogWriteFailed:
         return True
     return False

@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 from nats.js.api import StreamConfig
 
-from es.replication.effects import Publish, Tell
-from es.replication.instant import Instant
+from es.replication.effects import PublishFrame, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Fetch, Frame, Message
 from nodes.config.cluster import ClusterConfig, ConfigError, one_host
 from nodes.config.engine import EngineConfig
@@ -36,7 +36,7 @@ class Waiting:
     def deadline(self) -> None:
         return None
 
-    def on_turn(self, now: Instant) -> None: ...
+    def on_turn(self, now: ClockReading) -> None: ...
 
 
 class Peer:
@@ -49,7 +49,7 @@ class Peer:
         self.replica = SimpleNamespace(trouble=None)
         self.link = JetStream(config, own, self.loop, self.replica, self._deliver)  # type: ignore[arg-type]
 
-    def _deliver(self, message: Message, sender: str, now: Instant) -> None:
+    def _deliver(self, message: Message, sender: str, now: ClockReading) -> None:
         self.heard.append(message)
 
     def until(self, fact: Callable[[], Any]) -> None:
@@ -94,9 +94,9 @@ class RealEngine(Engine):
     def tell(self, server: str, message: Frame | Fetch) -> None:
         link = self.peer(server).link
         if isinstance(message, Fetch):
-            link.tell(Tell(ENGINE.node, message))
+            link.tell(SendMessage(ENGINE.node, message))
         else:
-            link.publish(Publish(message))
+            link.publish(PublishFrame(message))
 
     def hear(self, server: str) -> Message:
         peer = self.peer(server)
@@ -152,7 +152,7 @@ class TestJetStream(EngineContract):
         """A server that reads from another place ends, and says so."""
         assert engine.config.engine is not None
         peer = Peer(replace(engine.config, engine=replace(engine.config.engine, **other)), "a")
-        peer.link.tell(Tell(ENGINE.node, read()))
+        peer.link.tell(SendMessage(ENGINE.node, read()))
         with closing(peer), pytest.raises(ConfigError, match=why):
             peer.until(lambda: peer.heard)
 

@@ -17,7 +17,7 @@ import pytest
 
 from es.codec import Batch, decode_batch
 from es.errors import LogDamaged, LogError, LogInUse, LogMissing, LogWriteFailed
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.chain import head_of
 from es.log.directory_lock import LOCK_FILE
 from es.log.last_write import LAST_WRITE_FILE
@@ -105,7 +105,7 @@ def test_others_read_while_a_process_writes(path: Path, writer: Callable[..., "s
             assert batch is not None and batch.last_seq == durable_seq
         assert sum(len(batch.entries) for batch in log.batches()) >= head.seq
         with pytest.raises(AssertionError):
-            log.write(Write(commit_seq=1))
+            log.write(LogWrite(commit_seq=1))
     report = verify(path)
     assert (report.damage, report.structure_checked) == (None, False)
 
@@ -116,7 +116,7 @@ def told_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple[str, str
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as reader:
         assert reader.stdout is not None
         before = reader.stdout.readline()
-        log.write(Write(chain(200, body_bytes=4_000)))
+        log.write(LogWrite(chain(200, body_bytes=4_000)))
         after, _ = reader.communicate("\n", timeout=WITHIN_S)
         return before, after
 
@@ -152,13 +152,13 @@ def test_a_full_map_grows_under_readers(tmp_path: Path) -> None:
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
         iteration = log.batches()
         for at in range(0, 200, 20):
-            log.write(Write(batches[at : at + 20]))
+            log.write(LogWrite(batches[at : at + 20]))
             assert next(iteration) == batches[at // 20]
         assert [*batches[:10], *iteration] == batches
     with closing(LmdbLog.open(tmp_path / "log")) as log:
         assert log.head() == head_of(batches[-1])
-        log.write(Write(truncate_after=0))
-        log.write(Write(batches))
+        log.write(LogWrite(truncate_after=0))
+        log.write(LogWrite(batches))
         assert list(log.batches()) == batches
 
 
@@ -172,12 +172,12 @@ def test_the_map_does_not_move_under_a_read_transaction(tmp_path: Path, monkeypa
 
     batches = chain(300, body_bytes=4_000)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
-        log.write(Write(batches[:1]))
+        log.write(LogWrite(batches[:1]))
         monkeypatch.setattr("es.log.lmdb_log.decode_batch", decode_slowly)
         with ThreadPoolExecutor(max_workers=1) as threads:
             first = threads.submit(lambda: next(log.batches()))
             assert reading.wait(timeout=WITHIN_S)
-            log.write(Write(batches[1:]))
+            log.write(LogWrite(batches[1:]))
             grown.set()
             assert first.result(timeout=WITHIN_S) == batches[0]
 
@@ -186,14 +186,14 @@ def test_a_killed_reader_does_not_pin_pages_for_ever(tmp_path: Path) -> None:
     pinning = "import sys, lmdb; txn = lmdb.open(sys.argv[1], readonly=True).begin(); print(flush=True); input()"
     batches = chain(10, body_bytes=4_000)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
-        log.write(Write(batches))
+        log.write(LogWrite(batches))
         command = [sys.executable, "-c", pinning, str(tmp_path / "log")]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as reader:
             assert reader.stdout is not None
             assert reader.stdout.readline() == b"\n"
             reader.kill()
         for _ in range(60):
-            log.write(Write(batches, truncate_after=0))
+            log.write(LogWrite(batches, truncate_after=0))
     assert (tmp_path / "log" / DATA_FILE).stat().st_size <= 2 << 20
 
 
@@ -207,18 +207,18 @@ def test_what_is_stored_past_the_head_is_not_written_over(path: Path) -> None:
     with closing(LmdbLog.open(path)) as log:
         subprocess.run([sys.executable, "-c", intruding, str(path)], check=True)
         with pytest.raises(LogDamaged, match="past its head, seq 0"):
-            log.write(Write(chain(1)))
+            log.write(LogWrite(chain(1)))
 
 
 def test_the_map_has_a_bound(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.lmdb_log.MAP_BYTES_MAX", 1 << 18)
     first = chain(2)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
-        log.write(Write(first))
+        log.write(LogWrite(first))
         with pytest.raises(LogWriteFailed, match="MAP_FULL"):
-            log.write(Write(chain(200, log.head(), body_bytes=4_000)))
+            log.write(LogWrite(chain(200, log.head(), body_bytes=4_000)))
         with pytest.raises(LogWriteFailed):
-            log.write(Write(records=[("promised", b"1")]))
+            log.write(LogWrite(records=[("promised", b"1")]))
         assert list(log.batches()) == first
 
 
@@ -235,12 +235,12 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
 def test_a_full_disk_refuses_the_write_and_keeps_the_rest(small_disk: Path) -> None:
     batches = chain(2_000, body_bytes=1_000)
     with closing(LmdbLog.create(small_disk / "log", IDENTITY)) as log:
-        writes = (log.write(Write([batch])) for batch in batches)
+        writes = (log.write(LogWrite([batch])) for batch in batches)
         with pytest.raises(LogWriteFailed, match=os.strerror(errno.ENOSPC)):
             list(writes)
         durable = log.head()
         with pytest.raises(LogWriteFailed, match=os.strerror(errno.ENOSPC)):
-            log.write(Write(records=[("promised", b"1")]))
+            log.write(LogWrite(records=[("promised", b"1")]))
     assert 0 < durable.seq < batches[-1].last_seq
     assert verify(small_disk / "log").damage is None
     with closing(LmdbLog.open(small_disk / "log")) as log:
@@ -338,7 +338,7 @@ def test_a_file_of_another_kind_is_not_taken_for_a_log(path: Path) -> None:
 def test_a_directory_on_a_read_only_disk_can_be_read(small_disk: Path) -> None:
     batches = chain(10)
     with closing(LmdbLog.create(small_disk / "log", IDENTITY)) as log:
-        log.write(Write(batches))
+        log.write(LogWrite(batches))
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     with closing(LmdbLog.open(small_disk / "log", readonly=True)) as log:
         assert list(log.batches()) == batches

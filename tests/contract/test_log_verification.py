@@ -16,11 +16,11 @@ import pytest
 
 from es.codec import Batch, decode_batch, is_canonical
 from es.errors import LogDamaged, LogError, LogMissing
-from es.log.base import EMPTY, Write
+from es.log.base import EMPTY, LogWrite
 from es.log.chain import head_of
 from es.log.last_write import LAST_WRITE_FILE, last_write
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from es.log.verify import Damage, _run, verify, verify_in_child
+from es.log.verify import LogDamage, _run, verify, verify_in_child
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.waiting import WITHIN_S
@@ -32,8 +32,8 @@ SMALL_BATCHES = chain(400, events=1)
 
 def stored(path: Path, batches: list[Batch]) -> Path:
     with closing(LmdbLog.create(path, IDENTITY)) as log:
-        log.write(Write(batches[:-1], records=[("promised", b"4")]))
-        log.write(Write(batches[-1:], commit_seq=batches[-2].last_seq))
+        log.write(LogWrite(batches[:-1], records=[("promised", b"4")]))
+        log.write(LogWrite(batches[-1:], commit_seq=batches[-2].last_seq))
     return path
 
 
@@ -120,7 +120,9 @@ def test_a_damaged_batch_is_never_served(path: Path) -> None:
         served: list[Batch] = []
         with pytest.raises(LogDamaged, match="seq 81"):
             served.extend(batch for batch in log.batches())
-    assert verify(path).damage == Damage(81, f"the log in {path} is damaged: the batch at seq 81 contradicts its hash")
+    assert verify(path).damage == LogDamage(
+        81, f"the log in {path} is damaged: the batch at seq 81 contradicts its hash"
+    )
 
 
 def test_a_flipped_bit_in_a_record_is_found(path: Path) -> None:
@@ -197,7 +199,7 @@ def test_an_old_meta_page_that_comes_back_is_found(path: Path, readonly: bool) -
     """LMDB serves the root before the last write, and every page of that is sound."""
     before = (path / DATA_FILE).read_bytes()[: 2 * PAGE_BYTES]
     with closing(LmdbLog.open(path)) as log:
-        log.write(Write(chain(1, log.head())))
+        log.write(LogWrite(chain(1, log.head())))
     change(path, 0, lambda _: before, 2 * PAGE_BYTES)
     with pytest.raises(LogDamaged, match="it contains only 2 of 3 durable writes"):
         verify_in_child(path)
@@ -222,7 +224,7 @@ def test_a_last_write_that_was_not_noted_accuses_nobody(path: Path, noted: bytes
     (path / LAST_WRITE_FILE).write_bytes(noted)
     assert verify_in_child(path).head == head_of(BATCHES[-1])
     with closing(LmdbLog.open(path)) as log:
-        log.write(Write(commit_seq=log.head().seq))
+        log.write(LogWrite(commit_seq=log.head().seq))
     assert last_write(path) == 3
 
 
@@ -236,7 +238,7 @@ def test_a_log_from_before_writes_were_counted_is_sound(path: Path) -> None:
     edit(path, lambda txn, meta: txn.delete(b"writes", db=meta), b"meta")
     (path / LAST_WRITE_FILE).unlink()
     with closing(LmdbLog.open(path)) as log:
-        log.write(Write(commit_seq=log.head().seq))
+        log.write(LogWrite(commit_seq=log.head().seq))
     assert verify_in_child(path).head == head_of(BATCHES[-1])
 
 
@@ -301,7 +303,7 @@ def test_a_count_of_pages_that_the_chain_does_not_show_is_found(path: Path) -> N
 def test_a_truncation_under_the_walk_is_no_damage(tmp_path: Path) -> None:
     path = stored(tmp_path / "log", SMALL_BATCHES)
     truncating = "\n".join((
-        "import sys; from pathlib import Path; from es.log.base import Write; from es.log.lmdb_log import LmdbLog",
+        "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
         "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
         "input(); log.write(Write(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
     ))  # fmt: skip
@@ -337,7 +339,7 @@ def test_a_batch_that_is_not_canonical_is_found(tmp_path: Path) -> None:
     batch = decode_batch(loose)
     assert not is_canonical(batch)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
-        log.write(Write([batch]))
+        log.write(LogWrite([batch]))
     with pytest.raises(LogDamaged, match="seq 1 is not encoded canonically"):
         verify_in_child(tmp_path / "log")
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify
 from tests.contract.chains import IDENTITY, chain
@@ -60,7 +60,7 @@ def test_a_log_that_is_carried_to_larger_pages_goes_on_there_and_here(elsewhere:
     """One write of that size leaves a file that ends within a larger page."""
     log = tmp_path / "log"
     with closing(LmdbLog.create(log, IDENTITY)) as made:
-        made.write(Write(chain(100, body_bytes=1_000)))
+        made.write(LogWrite(chain(100, body_bytes=1_000)))
     _write_there(elsewhere, log)
     _goes_on_here_and_there(elsewhere, log)
 
@@ -72,7 +72,7 @@ def _write_there(elsewhere: Machine, log: Path) -> None:
 
 def _goes_on_here_and_there(elsewhere: Machine, log: Path) -> None:
     with closing(LmdbLog.open(log)) as carried:
-        written = carried.write(Write(chain(200, carried.head(), body_bytes=4_000)))
+        written = carried.write(LogWrite(chain(200, carried.head(), body_bytes=4_000)))
     assert verify(log).head == written
     _write_there(elsewhere, log)
     assert '"damage": null' in elsewhere("es.log.verify", log, 1)

@@ -12,14 +12,14 @@ from contextlib import closing
 from pathlib import Path
 from typing import NamedTuple
 
-from es.codec import Batch, Entry, encode_batch
+from es.codec import Batch, LogEntry, encode_batch
 from es.errors import LogDamaged, LogError, LogMissing
-from es.log.base import EMPTY, EventLog, Head, Identity, Write
-from es.log.chain import Durable, head_of
+from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
+from es.log.chain import DurableState, head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 
-IDENTITY = Identity(cluster_id="proof", node="a", incarnation="5eed")
+IDENTITY = NodeIdentity(cluster_id="proof", node="a", incarnation="5eed")
 WRITES_RECORD = "writes"
 
 BODY_BYTES = (8, 60, 200, 3_000)
@@ -33,8 +33,8 @@ EVENTS_A_BATCH_MAX = 5
 class Step(NamedTuple):
     """A write and what a log holds once it is durable."""
 
-    write: Write
-    durable: Durable
+    write: LogWrite
+    durable: DurableState
     chain: tuple[Batch, ...]
 
 
@@ -43,7 +43,7 @@ class History:
 
     def __init__(self, seed: int) -> None:
         self._drawn = random.Random(f"history {seed}")
-        self._steps = [Step(Write(), Durable(), ())]
+        self._steps = [Step(LogWrite(), DurableState(), ())]
 
     def step(self, number: int) -> Step:
         """Write `number`, from 1; step 0 is the log as it was created."""
@@ -68,15 +68,15 @@ class History:
         records = [(WRITES_RECORD, b"%d" % len(self._steps))]
         if drawn.random() < 0.3:
             records.append(("register", drawn.randbytes(drawn.randint(20, 120))))
-        write = Write(batches, truncate_after, committed, tuple(records))
+        write = LogWrite(batches, truncate_after, committed, tuple(records))
         return Step(write, last.durable.after(write, kept_head), chain)
 
 
-def _batches(drawn: random.Random, head: Head, count: int) -> Iterator[Batch]:
+def _batches(drawn: random.Random, head: LogHead, count: int) -> Iterator[Batch]:
     for _ in range(count):
         size = drawn.choice(BODY_BYTES)
         entries = [
-            Entry(offset, "rooms", "Reserved", 1, "faculty:3", "", drawn.randbytes(drawn.randint(1, size)))
+            LogEntry(offset, "rooms", "Reserved", 1, "faculty:3", "", drawn.randbytes(drawn.randint(1, size)))
             for offset in range(drawn.randint(1, EVENTS_A_BATCH_MAX))
         ]
         batch = encode_batch(head.epoch + (drawn.random() < 0.1), head.seq + 1, head.hash, head.ts_us + 900, entries)

@@ -12,7 +12,7 @@ import pytest
 
 from es.durability import flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogWriteFailed
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, FIRST_BYTES, LmdbLog
 from es.log.verify import verify
 from nodes.replication import register_file
@@ -87,7 +87,7 @@ def test_a_log_whose_growth_only_seemed_durable_refuses_the_write(
     with closing(LmdbLog.create(disk.path / "log", IDENTITY)) as log:
         struck(stat.S_ISREG)
         with pytest.raises(LogWriteFailed, match="Read-only file system"):
-            log.write(Write(chain(FIRST_BYTES // 4_000, body_bytes=4_000)))
+            log.write(LogWrite(chain(FIRST_BYTES // 4_000, body_bytes=4_000)))
 
 
 @pytest.mark.parametrize("kind", [stat.S_ISREG, stat.S_ISDIR], ids=["its content", "its name"])
@@ -152,11 +152,11 @@ def test_a_log_that_had_not_grown_ahead_goes_on(tmp_path: Path) -> None:
     path = tmp_path / "log"
     batches = chain(20, body_bytes=4_000)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
-        log.write(Write(batches[:10]))
+        log.write(LogWrite(batches[:10]))
     used = len((path / DATA_FILE).read_bytes().rstrip(b"\0"))
     os.truncate(path / DATA_FILE, used + -used % PAGE_BYTES)
     with closing(LmdbLog.open(path)) as log:
-        log.write(Write(batches[10:]))
+        log.write(LogWrite(batches[10:]))
         assert list(log.batches()) == batches
     assert verify(path).damage is None
 

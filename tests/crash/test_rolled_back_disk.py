@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from es.errors import LogDamaged
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.last_write import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
-from es.replication.effects import Halt, Tell
+from es.replication.effects import Halt, SendMessage
 from es.replication.messages import Fetch, Register, RolledBack
 from es.replication.replica import Replica
 from es.replication.timing import Timing
@@ -39,10 +39,10 @@ def path(primary: Driver, tmp_path: Path) -> Path:
     """The log of `b`: it had stored all of the primary's batches, then its disk put an old meta page back."""
     path = tmp_path / "b"
     *before, last = primary.log.batches()
-    with closing(LmdbLog.create(path, Identity(CLUSTER, B.node, B.incarnation))) as log:
-        log.write(Write(before, records=[("register", _register(primary).pack())]))
+    with closing(LmdbLog.create(path, NodeIdentity(CLUSTER, B.node, B.incarnation))) as log:
+        log.write(LogWrite(before, records=[("register", _register(primary).pack())]))
         old = (path / DATA_FILE).read_bytes()[: META_PAGES * PAGE_BYTES]
-        log.write(Write([last]))
+        log.write(LogWrite([last]))
     with (path / DATA_FILE).open("r+b") as file:
         file.write(old)
     return path
@@ -66,7 +66,9 @@ def test_without_that_number_the_primary_that_counted_on_it_stops_it(primary: Dr
     assert verify_in_child(path).head == head_of(batches[-2]), "nothing in the file shows it"
     with closing(LmdbLog.open(path)) as log:
         backup = Replica(log, [Ledger()], Timing(), primary.now)
-        [fetch] = [tell.message for tell in backup.tick(primary.now) if isinstance(tell, Tell) and tell.node == "a"]
+        [fetch] = [
+            tell.message for tell in backup.tick(primary.now) if isinstance(tell, SendMessage) and tell.node == "a"
+        ]
         assert isinstance(fetch, Fetch) and fetch.after_seq == batches[-2].last_seq
         primary.give(fetch)
         [stop] = primary.told(RolledBack, B.node)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.rooms.clients.journal import Journal
 from nodes.rooms.clients.sustained_load import Pace
 
-NOW = Instant(1_000_000, 0)
+NOW = ClockReading(1_000_000, 0)
 REST_US = 50_000
 
 

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from es.names import is_name, is_plain
-from es.replication.effects import Answers, Refusal
-from es.replication.instant import Instant
-from es.testing.ledger import Credit, Credited, Ledger, Total
+from es.replication.effects import Refusal, SendAnswers
+from es.replication.instant import ClockReading
+from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys.cluster_keys import LOCAL, make_missing, nodes_of
 from nodes.keys.principals import NODES, PEOPLE, Kind, Principal
@@ -27,7 +27,7 @@ from nodes.transport.roles import REQUESTS, Roles
 TELLER: Final = Principal("teller", "ana")
 ROLES: Final = Roles(
     {**NODES, **PEOPLE, "teller": Kind(is_plain, "teller:NAME")},
-    {REQUESTS: {"teller": (Credit, Total), "auditor": (Total,)}},
+    {REQUESTS: {"teller": (Credit, ReadTotal), "auditor": (ReadTotal,)}},
 )
 
 
@@ -37,7 +37,7 @@ class LedgerFront(Front):
     def __init__(self, runtime: Runtime) -> None:
         self._replica = runtime.replica
 
-    def on_ready(self, now: Instant) -> None:
+    def on_ready(self, now: ClockReading) -> None:
         for received in self.door.messages():
             session, command = received.session, command_of(received.frames[-1])
             if session.peer is None or not ROLES.may_ask(REQUESTS, session.peer.principal, command):
@@ -45,7 +45,7 @@ class LedgerFront(Front):
             elif (refusal := self._replica.submit(session, Ledger.name, command, now)) is not None:
                 self._say(session, refused=refusal.code if isinstance(refusal, Refusal) else refusal)
 
-    def on_answers(self, effect: Answers, now: Instant) -> None:
+    def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         for session, answer, _ in effect.answers:
             self._say(session, total=answer.total if isinstance(answer, Credited) else answer)
 
@@ -53,7 +53,7 @@ class LedgerFront(Front):
         self.door.send(session, b"", encode_map(answer, Encoding.JSON))
 
 
-def command_of(payload: bytes) -> Credit | Total | None:
+def command_of(payload: bytes) -> Credit | ReadTotal | None:
     """What a client asks for; None: there is no such thing."""
     try:
         asked = parse(payload).items
@@ -63,7 +63,7 @@ def command_of(payload: bytes) -> Credit | Total | None:
         case [{"id": str(request_id), "amount": int(amount)}] if is_name(request_id):
             return Credit(request_id, amount)
         case [{"ask": "total"}]:
-            return Total()
+            return ReadTotal()
     return None
 
 

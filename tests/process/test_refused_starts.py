@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Identity
+from es.log.base import NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.faculty.program_registry import FILE_NAME
@@ -178,7 +178,7 @@ def _serves_without(directory: Path, process: str, advice: str) -> None:
 def _give_to_another_cluster(directory: Path) -> None:
     """The directory of server b becomes one that was made for another cluster."""
     shutil.rmtree(directory / "server-b")
-    LmdbLog.create(directory / "server-b", Identity("aulario-other", "b", "b1")).close()
+    LmdbLog.create(directory / "server-b", NodeIdentity("aulario-other", "b", "b1")).close()
 
 
 def _damage_the_programs(directory: Path) -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import DIRECTORY, SnapshotFiles
@@ -43,7 +43,7 @@ def directory(tmp_path: Path) -> Path:
     for last in (driver.batches[-3], driver.batches[-1]):
         for server in config.servers:
             log = LmdbLog.open(server.data)
-            log.write(Write([one for one in driver.batches if log.head().seq < one.last_seq <= last.last_seq],
+            log.write(LogWrite([one for one in driver.batches if log.head().seq < one.last_seq <= last.last_seq],
                             commit_seq=last.last_seq))  # fmt: skip
             log.close()
         if last is not driver.batches[-1]:

@@ -18,7 +18,7 @@ import hypothesis
 import msgpack
 from hypothesis import strategies as st
 
-from es.codec import HASH_BYTES, Entry, encode_batch
+from es.codec import HASH_BYTES, LogEntry, encode_batch
 from es.log.checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
 from es.replication.messages import Member, Message, Register, members, pack
 from nodes.replication.beats import Beat, encode_node_beat
@@ -40,8 +40,8 @@ hashes = st.binary(min_size=HASH_BYTES, max_size=HASH_BYTES)
 numbers = st.integers(0, 1 << 40)
 both = st.sampled_from([Member("a", "1"), Member("b", "2")])
 entries = st.builds(
-    Entry, st.just(0), st.just("rooms"), st.just("Reserved"), st.just(1), st.text(max_size=9), st.binary(max_size=16),
-    st.tuples(numbers, st.text(max_size=9), st.none()),
+    LogEntry, st.just(0), st.just("rooms"), st.just("Reserved"), st.just(1), st.text(max_size=9),
+    st.binary(max_size=16), st.tuples(numbers, st.text(max_size=9), st.none()),
 )  # fmt: skip
 batches = st.builds(
     encode_batch, numbers, st.integers(1, 1 << 40), hashes, numbers, st.lists(entries, min_size=1, max_size=1)

@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from es.machine import Answered
+from es.machine import ReadResult
 from projections.rooms import commands
 from projections.rooms.checker import Observation, check_rooms
 from projections.rooms.commands import Answer, Proposal, RaiseAlert, Release, Reserve, Result
@@ -33,7 +33,7 @@ def test_every_accepted_stands_in_the_log_with_its_rooms(steps: list[Any]) -> No
         if isinstance(step, Answer) and step.faculty_id is not None:
             decision = driver.decide(step)
             if decision.answer.status == commands.ACCEPTED:
-                seq = decision.seq if isinstance(decision, Answered) else driver.batches[-1].first_seq
+                seq = decision.seq if isinstance(decision, ReadResult) else driver.batches[-1].first_seq
                 assert seq is not None
                 batch = next(batch for batch in driver.batches if batch.first_seq <= seq <= batch.last_seq)
                 result = decision.answer

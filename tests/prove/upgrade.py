@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from es.testing.real_time import Span
+from es.testing.real_time import RequestSpan
 from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
@@ -136,7 +136,7 @@ def _order(config: ClusterConfig) -> list[str]:
 
 
 def _pause_ms(load: SustainedLoad, began_us: int) -> int:
-    spans: list[Span] = list(load.journal.spans)
+    spans: list[RequestSpan] = list(load.journal.spans)
     return longest_gap_us(spans, began_us) // 1_000
 
 

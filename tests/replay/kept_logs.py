@@ -21,7 +21,7 @@ from typing import Any
 import msgpack
 
 from es.codec import FORMAT, Batch
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.machine import Machine
 from es.replication import events as kernel
@@ -38,7 +38,7 @@ from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
 KEPT = Path(__file__).parent / "logs"
-IDENTITY = Identity("kept", "a", "1")
+IDENTITY = NodeIdentity("kept", "a", "1")
 PATIENT_HOLD_MS = 1_000 * HOLD_MS
 OTHER_KERNEL_EVENTS = kernel.InSyncChanged(("a",)), kernel.ClockAnomaly(-3_600_000_000), kernel.ReadConfirmed()
 
@@ -184,7 +184,7 @@ def keep(name: str) -> None:
     with tempfile.TemporaryDirectory() as directory:
         log = LmdbLog.create(Path(directory), IDENTITY)
         batches = history().batches
-        log.write(Write(batches=batches, commit_seq=batches[-1].last_seq))
+        log.write(LogWrite(batches=batches, commit_seq=batches[-1].last_seq))
         expected = told(log) | {"format": FORMAT}
         log.close()
         data = (Path(directory) / DATA_FILE).read_bytes()

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import msgpack
 
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.machine import Event
 from projections.rooms.commands import Answer, Reserve
@@ -83,8 +83,8 @@ class LivePrimary:
         return states
 
     def store(self, data_dir: Path) -> None:
-        log = LmdbLog.create(data_dir, Identity(CLUSTER, "a", "a1"))
-        log.write(Write(tuple(self._driver.log.batches(1)), commit_seq=self._driver.replica.node.commit_seq))
+        log = LmdbLog.create(data_dir, NodeIdentity(CLUSTER, "a", "a1"))
+        log.write(LogWrite(tuple(self._driver.log.batches(1)), commit_seq=self._driver.replica.node.commit_seq))
         log.close()
 
     def _submit(self, command: Any) -> None:

@@ -11,7 +11,7 @@ from io import StringIO
 import pytest
 
 from es.codec import encode_batch
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import catch_up
 from es.machine import Event
@@ -60,8 +60,8 @@ def timetable():
 
 
 def store(data_dir, batches, commit_seq=None):
-    log = LmdbLog.open(data_dir) if data_dir.exists() else LmdbLog.create(data_dir, Identity("test", "a", "a1"))
-    log.write(Write(batches, commit_seq=commit_seq or batches[-1].last_seq))
+    log = LmdbLog.open(data_dir) if data_dir.exists() else LmdbLog.create(data_dir, NodeIdentity("test", "a", "a1"))
+    log.write(LogWrite(batches, commit_seq=commit_seq or batches[-1].last_seq))
     log.close()
     return data_dir
 

@@ -19,7 +19,7 @@ CATALOG = Catalog.of(
 
 
 class RoomsVocabulary:
-    """An es.testing.scenario.Vocabulary."""
+    """An es.testing.scenario.ScriptVocabulary."""
 
     application = NAME
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from es.testing.checker import Checker, Violation
+from es.testing.checker import InvariantChecker, InvariantViolation
 from es.testing.scenario import LEDGER, play
 from tests.scenarios.promises import PROMISES
 from tests.scenarios.rooms_vocabulary import RoomsVocabulary
@@ -66,7 +66,7 @@ def test_a_line_that_is_no_command_is_named() -> None:
 
 def test_every_script_ends_on_a_healed_cluster_of_which_it_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     ends: list[set[str]] = []
-    monkeypatch.setattr(Checker, "on_end", lambda _, logs, replicas: ends.append(set(replicas)))
+    monkeypatch.setattr(InvariantChecker, "on_end", lambda _, logs, replicas: ends.append(set(replicas)))
     played = play("> run 1000\n> hold Beacon a -> b\n> cut b w\n> crash w\n> crash a\n")
     assert played.endswith("> crash a\na crashed\n")
     assert ends == [{"a", "b"}]
@@ -74,5 +74,5 @@ def test_every_script_ends_on_a_healed_cluster_of_which_it_says_nothing(monkeypa
 
 def test_what_is_awaited_comes_or_liveness_is_violated() -> None:
     assert play("> run 1000\n> crash a\n> await b 1000\n").endswith("the epoch's first batch has committed\n")
-    with pytest.raises(Violation, match="liveness: b serves did not happen within 500 ms"):
+    with pytest.raises(InvariantViolation, match="liveness: b serves did not happen within 500 ms"):
         play("> run 1000\n> await b 500\n")

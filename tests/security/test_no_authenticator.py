@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
@@ -53,7 +53,7 @@ class Idle:
     def deadline(self) -> int:
         return 0
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Nothing is to be done."""
 
 

@@ -13,11 +13,11 @@ from typing import Any
 from es.codec import GENESIS_HASH, Batch, BatchBuilder, decode_batch
 from es.engine.replica import EngineReplica
 from es.replication import events
-from es.replication.effects import WITNESS, Answers, Halt, Publish, RoleChanged, Tell
+from es.replication.effects import WITNESS, Halt, PublishFrame, RoleChanged, SendAnswers, SendMessage
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated
 from es.replication.timing import Timing
 from es.replication.transitions import Role
-from es.testing.checker import Violation
+from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedNode
 from es.testing.faults import FaultProfile
 from es.testing.faulty_cluster import READER, FaultyCluster
@@ -96,7 +96,7 @@ class EngineCluster(FaultyCluster):
         self.connections = {name: Connection() for name in NAMES}
         self.engine_back_us = 0
         super().__init__(seed, lambda: [Ledger()], load, Timing(), faults, NAMES)
-        self._duties[Answers] = self._answer
+        self._duties[SendAnswers] = self._answer
         self.engine.log.append(first_batch())
         self.checker.on_batch(self.engine.log[0], 0)
         self.checker.on_read = lambda node, commit_seq: None  # `_answer` compares each question's own moment
@@ -117,11 +117,11 @@ class EngineCluster(FaultyCluster):
 
     # -- the engine
 
-    def _publish(self, node: SimulatedNode, publish: Publish) -> None:
+    def _publish(self, node: SimulatedNode, publish: PublishFrame) -> None:
         self.checker.born_us.setdefault(decode_batch(publish.frame.batch).hash, self.read_us(node.name))
         self._ask(node, publish.frame)
 
-    def _tell(self, node: SimulatedNode, tell: Tell) -> None:
+    def _tell(self, node: SimulatedNode, tell: SendMessage) -> None:
         if isinstance(tell.message, Fetch):
             self._ask(node, tell.message)
         elif tell.node == ENGINE.node:
@@ -176,7 +176,7 @@ class EngineCluster(FaultyCluster):
             self.checker.on_primary(node.name, change.epoch, node.replica)
 
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
-        raise Violation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
+        raise InvariantViolation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
 
     def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
         """A reader's question bears what was acknowledged to anybody by then, and where the server's state stands."""
@@ -187,18 +187,20 @@ class EngineCluster(FaultyCluster):
         waiter = READER, self.checker.acknowledged_seq, node.replica.node.fold.seq
         node.replica.submit(waiter, application, command, self.clock(node.name))
 
-    def _answer(self, node: SimulatedNode, effect: Answers) -> None:
+    def _answer(self, node: SimulatedNode, effect: SendAnswers) -> None:
         assert node.replica is not None
         reads = [one.waiter for one in effect.answers if one.waiter[0] == READER]
         for _, acknowledged_seq, read_seq in reads:
             self.counts["reads"] += 1
             if read_seq < acknowledged_seq:
-                raise Violation("I6", f"{node.name} read at {read_seq} after {acknowledged_seq} was acknowledged")
+                raise InvariantViolation(
+                    "I6", f"{node.name} read at {read_seq} after {acknowledged_seq} was acknowledged"
+                )
         others = [one for one in effect.answers if one.waiter[0] != READER]
         for _, _, seq in others:
             batch = effect.batch or (None if seq is None else node.replica.node.chain.batch_at(seq))
             self.checker.on_answer(seq, None if batch is None else batch.hash)
-        self.on_answers(node, Answers(effect.batch, effect.copies, others, effect.sealed_us))
+        self.on_answers(node, SendAnswers(effect.batch, effect.copies, others, effect.sealed_us))
 
     def _end(self, node: SimulatedNode, kept: int) -> None:
         node.disk.lose_power(kept)
@@ -286,7 +288,7 @@ def begun(seed: int) -> EngineCluster:
 
 
 def end(cluster: EngineCluster) -> None:
-    """Heal, and check everything. Raises Violation."""
+    """Heal, and check everything. Raises InvariantViolation."""
     cluster.engine_back_us = 0
     cluster.heal()
     cluster.run_until(cluster.in_sync, cluster.hung_us + WITHIN_US, "one server leads")
@@ -297,7 +299,7 @@ def end(cluster: EngineCluster) -> None:
 
 
 def run(seed: int) -> EngineCluster:
-    """One schedule of faults. Raises Violation."""
+    """One schedule of faults. Raises InvariantViolation."""
     draw, cluster = random.Random(f"faults {seed}"), begun(seed)
     while cluster.now_us < 12_000_000:
         cluster.run_for(draw.randint(50_000, 900_000))
@@ -308,7 +310,7 @@ def run(seed: int) -> EngineCluster:
 
 def run_forgetful(seed: int) -> EngineCluster:
     """The engine is put back to older states, while a server is replaced that knows no more than another. Raises
-    Violation."""
+    InvariantViolation."""
     draw, cluster = random.Random(f"states {seed}"), begun(seed)
     for _ in range(4):
         cluster.run_until(cluster.is_level, WITHIN_US, "the engine has everything, one server leads")

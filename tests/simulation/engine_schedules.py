@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from typing import Final
 
-from es.testing.checker import Violation
+from es.testing.checker import InvariantViolation
 from ops.lab.outcome import Failure, Outcome
 from tests.prove.command import command, replay, start
 from tests.simulation.engine_cluster import run, run_forgetful
@@ -19,7 +19,7 @@ def broken(seed: int) -> str | None:
     """What a schedule breaks."""
     try:
         (run if seed % 4 else run_forgetful)(seed)
-    except Violation as violation:
+    except InvariantViolation as violation:
         return str(violation)
     return None
 

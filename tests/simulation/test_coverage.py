@@ -7,7 +7,7 @@ from collections import Counter
 from itertools import pairwise
 
 from es.replication.transitions import TRANSITIONS, Role
-from es.testing.coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, Coverage
+from es.testing.coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
 from es.testing.injector import AFTERMATH_US
 from es.testing.scenario import play
 from ops.lab.sim.suite import LEDGER, Schedule, run_schedule
@@ -56,7 +56,7 @@ def test_nodes_move_as_the_table_says() -> None:
 
 def test_what_was_not_met_is_named() -> None:
     one = POSSIBLE[0]
-    coverage = Coverage(Counter({one: 3}), Counter({KINDS[0]: 2}), Counter())
+    coverage = FaultCoverage(Counter({one: 3}), Counter({KINDS[0]: 2}), Counter())
     missed = coverage.never_met()
     assert len(missed["transitions"]) == len(POSSIBLE) - 1
     assert missed["faults"] == list(KINDS[1:])

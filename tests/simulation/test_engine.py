@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from es.engine.leading import EngineLeading
-from es.engine.reading import Reading
+from es.engine.leading import EnginePrimary
+from es.engine.reading import EngineBackup
 from es.engine.replica import EMPTY, EngineReplica
-from es.replication.leading import Leading
-from es.testing.checker import Violation
+from es.replication.leading import PrimaryRole
+from es.testing.checker import InvariantViolation
 from tests.simulation.engine_cluster import WITHIN_US, begun, run, run_forgetful
 
 ALONE = property(lambda leading: {leading.node.me})
@@ -33,9 +33,11 @@ def test_what_the_engine_forgets_is_put_back(seed: int) -> None:
 @pytest.mark.parametrize(
     ("schedule", "seed", "owner", "name", "instead"),
     [
-        pytest.param(run, 14, EngineLeading, "submit", Leading.submit, id="answers of a deposed primary"),
-        pytest.param(run, 3, EngineLeading, "required", ALONE, id="commits without the engine"),
-        pytest.param(run_forgetful, 1, Reading, "_put_back", lambda reading, end_seq: None, id="nothing is put back"),
+        pytest.param(run, 14, EnginePrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
+        pytest.param(run, 3, EnginePrimary, "required", ALONE, id="commits without the engine"),
+        pytest.param(
+            run_forgetful, 1, EngineBackup, "_put_back", lambda reading, end_seq: None, id="nothing is put back"
+        ),
         pytest.param(run_forgetful, 8, EngineReplica, "_confirmed_seq", DEAF, id="leading with less than others have"),
     ],
 )
@@ -43,7 +45,7 @@ def test_a_missing_rule_is_noticed(
     monkeypatch: pytest.MonkeyPatch, schedule: Callable[[int], Any], seed: int, owner: type, name: str, instead: Any
 ) -> None:
     monkeypatch.setattr(owner, name, instead, raising=False)
-    with pytest.raises(Violation):
+    with pytest.raises(InvariantViolation):
         schedule(seed)
 
 

@@ -11,10 +11,10 @@ from es.replication.effects import Refusal
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.replication.witness import Witness
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from es.testing.faults import CALM
 from es.testing.faulty_cluster import READ_EVERY_US, REQUESTS, SOURCES, FaultyCluster
-from es.testing.ledger import Credit, Ledger, Total
+from es.testing.ledger import Credit, Ledger, ReadTotal
 
 FROZEN_US = 200_000
 LOOK_EVERY_US = 100
@@ -28,7 +28,7 @@ class Silent:
         self.commands = 0
         self.told: list[Any] = []
 
-    def start(self, cluster: Cluster) -> None: ...
+    def start(self, cluster: SimulatedCluster) -> None: ...
 
     def stop(self) -> None: ...
 
@@ -38,7 +38,7 @@ class Silent:
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         self.told.append((waiter, answer))
 
-    def check(self, cluster: Cluster) -> None: ...
+    def check(self, cluster: SimulatedCluster) -> None: ...
 
 
 @pytest.fixture
@@ -59,7 +59,7 @@ def given(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> Ages:
 
         def watched(self: Replica, *arguments: Any) -> Any:
             if self is cluster.nodes["a"].replica:
-                age_us = Cluster.clock(cluster, "a").boot_us - arguments[-1].boot_us
+                age_us = SimulatedCluster.clock(cluster, "a").boot_us - arguments[-1].boot_us
                 taken.append((what, age_us >= FROZEN_US))
             return original(self, *arguments)
 
@@ -77,7 +77,7 @@ def told(cluster: FaultyCluster) -> list[Any]:
 
 def test_requests_drained_after_a_freeze_get_the_time_before_it(cluster: FaultyCluster, given: Ages) -> None:
     cluster.freeze("a", FROZEN_US, [REQUESTS])
-    cluster.request("a", "w", "ledger", Total())
+    cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(FROZEN_US)
     assert given == []
     cluster.run_for(Timing().beacon_us)
@@ -88,7 +88,7 @@ def test_requests_drained_after_a_freeze_get_the_time_before_it(cluster: FaultyC
 
 def test_what_is_not_ready_waits_for_the_next_turn(cluster: FaultyCluster, given: Ages) -> None:
     cluster.freeze("a", FROZEN_US, [source for source in SOURCES if source != REQUESTS])
-    cluster.request("a", "w", "ledger", Total())
+    cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(FROZEN_US + 1_000)
     assert ("submit", False) in given
     assert given.index(("tick", False)) < given.index(("submit", False))
@@ -98,7 +98,7 @@ def test_what_is_not_ready_waits_for_the_next_turn(cluster: FaultyCluster, given
 def test_a_pause_outside_a_turn_makes_nothing_old(cluster: FaultyCluster, given: Ages) -> None:
     cluster.freeze("a", FROZEN_US, [REQUESTS])
     cluster.pause("a", 2 * FROZEN_US)
-    cluster.request("a", "w", "ledger", Total())
+    cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(3 * FROZEN_US)
     assert ("submit", False) in given
     assert not any(old for _, old in given)
@@ -196,7 +196,7 @@ def test_only_readers_reach_a_server_that_has_lost_its_clients(
     cluster.run_for(FROZEN_US)
     assert len(reads) == FROZEN_US // READ_EVERY_US
     assert told(cluster) == []
-    cluster.request("a", "w", "ledger", Total())
+    cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(50_000)
     assert told(cluster) == [("w", 0)]
 
@@ -205,6 +205,6 @@ def test_nobody_else_hears_that_a_reader_was_refused(cluster: FaultyCluster) -> 
     cluster.leave_readers("b", FROZEN_US)
     cluster.run_for(2 * FROZEN_US)
     assert told(cluster) == []
-    cluster.request("b", "w", "ledger", Total())
+    cluster.request("b", "w", "ledger", ReadTotal())
     cluster.run_for(50_000)
     assert told(cluster) == [("w", Refusal("NOT_ACTIVE", "a"))]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from es.testing.checker import Violation
+from es.testing.checker import InvariantViolation
 from es.testing.directed import DIRECTED
 from es.testing.mutants import applied
 from es.testing.scenario import play
@@ -40,7 +40,7 @@ def visit(where: Schedule | str) -> None:
 @pytest.mark.prove
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_mutant_is_found(name: str) -> None:
-    with applied(MUTANTS[name]), pytest.raises((Violation, AssertionError, KeyError)):
+    with applied(MUTANTS[name]), pytest.raises((InvariantViolation, AssertionError, KeyError)):
         visit(FOUND_AT[name])
 
 
@@ -60,7 +60,7 @@ def test_the_table_of_mutants_is_whole() -> None:
 @pytest.mark.prove
 def test_each_directed_schedule_finds_the_mutant_it_is_named_after() -> None:
     for name, script in DIRECTED.items():
-        with applied(MUTANTS[name]), pytest.raises(Violation):
+        with applied(MUTANTS[name]), pytest.raises(InvariantViolation):
             play(script)
 
 

@@ -8,8 +8,8 @@ import pytest
 
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.checker import Violation
-from es.testing.cluster import Cluster
+from es.testing.checker import InvariantViolation
+from es.testing.cluster import SimulatedCluster
 from es.testing.faults import CALM
 from es.testing.ledger import Credit, Ledger
 
@@ -21,7 +21,7 @@ class Deaf:
 
     commands = 0
 
-    def start(self, cluster: Cluster) -> None: ...
+    def start(self, cluster: SimulatedCluster) -> None: ...
 
     def stop(self) -> None: ...
 
@@ -30,12 +30,12 @@ class Deaf:
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None: ...
 
-    def check(self, cluster: Cluster) -> None: ...
+    def check(self, cluster: SimulatedCluster) -> None: ...
 
 
 @pytest.fixture
-def cluster() -> Cluster:
-    made = Cluster(3, lambda: [Ledger()], Deaf(), Timing(), CALM)
+def cluster() -> SimulatedCluster:
+    made = SimulatedCluster(3, lambda: [Ledger()], Deaf(), Timing(), CALM)
     made.run_for(1_000_000)
     for number in range(CREDITS):
         made.request("a", "w", "ledger", Credit(f"credit {number}", 1))
@@ -44,7 +44,7 @@ def cluster() -> Cluster:
     return made
 
 
-def replicas_of(cluster: Cluster) -> dict[str, Replica]:
+def replicas_of(cluster: SimulatedCluster) -> dict[str, Replica]:
     return {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
 
 
@@ -63,7 +63,7 @@ def tamper(replica: Replica) -> None:
 
 
 @pytest.mark.parametrize("behind", [None, "a", "b"])
-def test_a_state_may_stand_anywhere_in_the_log(cluster: Cluster, behind: str | None) -> None:
+def test_a_state_may_stand_anywhere_in_the_log(cluster: SimulatedCluster, behind: str | None) -> None:
     if behind is not None:
         put_back(replicas_of(cluster)[behind], 2)
     cluster.checker.on_end(cluster.logs(), replicas_of(cluster))
@@ -71,9 +71,11 @@ def test_a_state_may_stand_anywhere_in_the_log(cluster: Cluster, behind: str | N
 
 @pytest.mark.parametrize("name", ["a", "b"])
 @pytest.mark.parametrize("behind", [None, "a", "b"])
-def test_a_state_that_is_not_the_logs_is_found_on_either_node(cluster: Cluster, name: str, behind: str | None) -> None:
+def test_a_state_that_is_not_the_logs_is_found_on_either_node(
+    cluster: SimulatedCluster, name: str, behind: str | None
+) -> None:
     if behind is not None:
         put_back(replicas_of(cluster)[behind], 2)
     tamper(replicas_of(cluster)[name])
-    with pytest.raises(Violation, match=f"I8: the state of {name} is not the fold of its log"):
+    with pytest.raises(InvariantViolation, match=f"I8: the state of {name} is not the fold of its log"):
         cluster.checker.on_end(cluster.logs(), replicas_of(cluster))

@@ -45,7 +45,7 @@ class Schedule:
         }
 
     def run(self) -> None:
-        """Raises Violation, and whatever a production assertion raises."""
+        """Raises InvariantViolation, and whatever a production assertion raises."""
         cluster, load = self.cluster, self._load
         for _ in range(FAULTS):
             cluster.run_for(self._us())

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
@@ -44,7 +44,7 @@ class University:
         """A program gets rooms."""
         self._driver.allocate(program, classrooms, 0, program_id=1 + self._written, program=program, term=self._term)
         new = self._driver.batches[self._written :]
-        self._log.write(Write(new, commit_seq=new[-1].last_seq))
+        self._log.write(LogWrite(new, commit_seq=new[-1].last_seq))
         self._written += len(new)
 
     def close(self) -> None:

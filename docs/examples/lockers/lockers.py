@@ -1,6 +1,6 @@
 """Lends lockers for an hour: the deterministic machine of docs/new-application.md."""
 
-from es.machine import Accepted, Answered, Event, Refused, UnknownEvent
+from es.machine import Accepted, Event, ReadResult, Refused, UnknownEvent
 
 
 class Lockers:
@@ -18,7 +18,7 @@ class Lockers:
     def decide(self, request_id, now_us):
         if request_id in self.results:
             seq, locker = self.results[request_id]
-            return Answered(locker, seq)
+            return ReadResult(locker, seq)
         free = [locker for locker in range(1, self.count + 1) if locker not in self.due_us]
         if not free:
             return Refused("no locker is free")

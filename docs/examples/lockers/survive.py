@@ -3,12 +3,12 @@
 from lockers import Lockers
 
 from es.replication.timing import Timing
-from es.testing.cluster import Load
+from es.testing.cluster import Workload
 from es.testing.faults import CALM
 from es.testing.faulty_cluster import FaultyCluster
 
 
-class Members(Load):
+class Members(Workload):
     def receive(self, waiter, answer, node, seq):
         print(f"{waiter} hears from {node}: {answer}")
 

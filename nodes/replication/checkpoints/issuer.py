@@ -13,11 +13,11 @@ from typing import Final
 
 from es.codec import Batch
 from es.errors import LogContradicted
-from es.log.base import EMPTY, EventLog, Head
+from es.log.base import EMPTY, EventLog, LogHead
 from es.log.chain import head_of
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, contradiction, encode, is_signed_by, sign
-from es.replication.effects import WITNESS, Tell
-from es.replication.instant import Instant
+from es.replication.effects import WITNESS, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
@@ -65,11 +65,11 @@ class Checkpoints:
         """The last event covered by a signature of this server; 0 if there is none."""
         return _head(self._newest).seq
 
-    def on_committed(self, batches: Sequence[Batch], now: Instant) -> None:
+    def on_committed(self, batches: Sequence[Batch], now: ClockReading) -> None:
         """Record that these batches have committed."""
         self._schedule.committed(head_of(batches[-1]), now.boot_us)
 
-    def on_turn(self, now: Instant, durable_seq: int) -> list[Tell]:
+    def on_turn(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign a checkpoint if one is due, and return the messages to send, including periodic repeats."""
         messages = self._sign(now.boot_us, durable_seq)
         if now.boot_us >= self._resend_us:
@@ -77,10 +77,10 @@ class Checkpoints:
             if self._keys.refresh():
                 self._schedule.begin_again(now.boot_us)
             messages = messages or self._announcements()
-            messages += [Tell(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
+            messages += [SendMessage(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
         return messages
 
-    def on_message(self, message: Checkpointed, now: Instant) -> list[Tell]:
+    def on_message(self, message: Checkpointed, now: ClockReading) -> list[SendMessage]:
         """Store a peer's checkpoint, or check the log against a checkpoint of this server that a peer sent back.
 
         Raises LogContradicted.
@@ -92,9 +92,9 @@ class Checkpoints:
             self._check(signed)
             return []
         newer = self.keeper.take(signed)
-        return [] if newer is None else [Tell(newer.checkpoint.node, _message(newer))]
+        return [] if newer is None else [SendMessage(newer.checkpoint.node, _message(newer))]
 
-    def last(self, now: Instant, durable_seq: int) -> list[Tell]:
+    def last(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign the last committed event immediately. Call this at shutdown."""
         return self._sign(now.boot_us, durable_seq, last=True)
 
@@ -102,7 +102,7 @@ class Checkpoints:
         """Write pending checkpoints."""
         self._writer.close()
 
-    def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[Tell]:
+    def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[SendMessage]:
         seed = self._keys.seed
         if seed is None or self._is_contradicted or (due := self._schedule.due(durable_seq, now_us, last=last)) is None:
             return []
@@ -112,9 +112,9 @@ class Checkpoints:
             self._writer.append(self._newest)
         return self._announcements()
 
-    def _announcements(self) -> list[Tell]:
+    def _announcements(self) -> list[SendMessage]:
         newest = self._newest
-        return [] if newest is None else [Tell(node, _message(newest)) for node in self._others]
+        return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._others]
 
     def _check(self, signed: SignedCheckpoint) -> None:
         if signed == self._newest:
@@ -199,9 +199,9 @@ def _message(signed: SignedCheckpoint) -> Checkpointed:
     return Checkpointed(signed.checkpoint.cluster_id, encode(signed))
 
 
-def _head(signed: SignedCheckpoint | None) -> Head:
+def _head(signed: SignedCheckpoint | None) -> LogHead:
     if signed is None:
         return EMPTY
     checkpoint = signed.checkpoint
-    return Head(checkpoint.seq, checkpoint.epoch, checkpoint.hash, checkpoint.ts_us)
+    return LogHead(checkpoint.seq, checkpoint.epoch, checkpoint.hash, checkpoint.ts_us)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 
 SPACING_EVENTS: Final = 1_000
 """A batch that crosses a multiple of this is signed immediately, and its checkpoint is kept permanently."""
@@ -19,7 +19,7 @@ INTERVAL_US: Final = 100_000
 class Due(NamedTuple):
     """A log position to sign. If `lasting` is true, the checkpoint is also appended to the history."""
 
-    head: Head
+    head: LogHead
     lasting: bool
 
 
@@ -29,14 +29,14 @@ class CheckpointSchedule:
     `signed` is the log's newest checkpoint and `kept` the last one in its history; each is EMPTY if there is none.
     """
 
-    def __init__(self, signed: Head = EMPTY, kept: Head = EMPTY) -> None:
+    def __init__(self, signed: LogHead = EMPTY, kept: LogHead = EMPTY) -> None:
         self._signed = signed
         self._kept = kept
         self._newest = signed
         self._uncovered_us = 0
         self._signed_us = -INTERVAL_US
 
-    def committed(self, head: Head, now_us: int) -> None:
+    def committed(self, head: LogHead, now_us: int) -> None:
         """Record that the log has committed up to `head`, the end of a batch."""
         if head.seq <= self._newest.seq:
             return

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from es.log.checkpoint import SignedCheckpoint, encode
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Message
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.signing_keys import SigningKeys
@@ -36,7 +36,7 @@ class WitnessCheckpoints:
         self._routes: dict[str, bytes] = {}
         self._keys_us = 0
 
-    def on_message(self, route: bytes, message: Message, now: Instant) -> list[Checkpointed]:
+    def on_message(self, route: bytes, message: Message, now: ClockReading) -> list[Checkpointed]:
         """Store an incoming checkpoint, or return a server's stored checkpoints if it uses a new connection.
 
         A server that was rolled back thus finds out before it is allowed to lead.

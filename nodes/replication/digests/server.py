@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 from es.log.snapshot import SnapshotUnusable
 from es.replication.data_node import DataNode
 from es.replication.digests import DigestComparer
-from es.replication.effects import Tell
-from es.replication.instant import Instant
+from es.replication.effects import SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import StateDigest
 from nodes.process.logs import logger
 from nodes.replication.digests.process import DigestFailed, DigestProcess
@@ -66,7 +66,7 @@ class StateDigests:
             if all(hasattr(machine, "to_plain") for machine in node.fold.machines.values()):
                 node.on_digest_point = self._start
 
-    def on_turn(self, now: Instant) -> list[Tell]:
+    def on_turn(self, now: ClockReading) -> list[SendMessage]:
         """Collect a finished digest, publish it once its batch has committed, and return the messages to send."""
         self._reap()
         digest = self._uncommitted
@@ -78,7 +78,7 @@ class StateDigests:
         if self._latest is None or now.boot_us < self._resend_us:
             return []
         self._resend_us = now.boot_us + RESEND_US
-        return [Tell(peer, self._latest) for peer in self._peers]
+        return [SendMessage(peer, self._latest) for peer in self._peers]
 
     def on_message(self, digest: StateDigest) -> None:
         """Compare a peer's digest with this server's, now or when that is ready."""

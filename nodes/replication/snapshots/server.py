@@ -20,7 +20,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable
 from es.log.verify import verify_in_child
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger
@@ -101,7 +101,7 @@ class Snapshots:
 
     # -- new snapshots
 
-    def on_turn(self, now: Instant, commit_seq: int) -> None:
+    def on_turn(self, now: ClockReading, commit_seq: int) -> None:
         """Start writing snapshots after enough new events, or after a key change, as the old key may be revoked soon.
 
         Raises LogDamaged if the background verification found damage before the snapshot.
@@ -128,7 +128,7 @@ class Snapshots:
             file.seek(0)
             return with_reserve(lambda: subprocess.Popen(command, stdin=file))
 
-    def _reap(self, process: subprocess.Popen[bytes], now: Instant) -> None:
+    def _reap(self, process: subprocess.Popen[bytes], now: ClockReading) -> None:
         status = process.poll()
         if status is None:
             return

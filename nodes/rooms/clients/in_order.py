@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.loop import Loop, drain
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.program_crowd import ASKS_MAX, SLACK_US, Wish
@@ -97,7 +97,7 @@ class _OrderedPipeline:
         began_us = self._oldest.began_us
         return min(began_us + self._answer_us, max(began_us, self._connected_us) + SILENT_US)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Expire overdue requests, resend those that may be lost, and send as many new ones as allowed."""
         for transaction_id, (position, began_us) in list(self._in_flight.items()):
             if now.boot_us >= began_us + self._answer_us:
@@ -147,7 +147,7 @@ class _OrderedPipeline:
             socket.close()
         self._sockets.clear()
 
-    def _on_ready(self, faculty_id: int, socket: Socket, _: Instant) -> None:
+    def _on_ready(self, faculty_id: int, socket: Socket, _: ClockReading) -> None:
         for frames in drain(socket):
             for message in wire.decode_answers(frames[-1]).messages:
                 if isinstance(message, Res):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import NamedTuple
 
-from es.testing.real_time import Span
+from es.testing.real_time import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import Res
 from projections.rooms.checker import Observation
@@ -26,7 +26,7 @@ class Journal:
         self.statuses: Counter[str] = Counter()
         self.begun = 0
         self.accepted: list[Observation] = []
-        self.spans: list[Span] = []
+        self.spans: list[RequestSpan] = []
         self.contradictions: list[str] = []
         self.new_result: NewResult | None = None
         self._awaited_epoch: int | None = None
@@ -45,7 +45,7 @@ class Journal:
             self._contradict(faculty_id, res, "a valid request was rejected as invalid")
         if receipt is None:
             return
-        self.spans.append(Span(began_us, ended_us, receipt.seq))
+        self.spans.append(RequestSpan(began_us, ended_us, receipt.seq))
         if res.status == ACCEPTED:
             rooms = res.classrooms, res.labs, res.mobile
             seen = Observation(res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch)

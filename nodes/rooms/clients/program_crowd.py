@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms import principals
@@ -100,7 +100,7 @@ class _ConcurrentRunner:
             return 0
         return min((program.until_us for program in self._in_flight), default=None)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Retry the attempts that timed out, and start waiting programs up to the concurrency limit."""
         for program in [other for other in self._in_flight if now.boot_us >= other.until_us]:
             program.attempt()
@@ -165,7 +165,7 @@ class _ProgramCall:
         self._runner.loop.register(self._socket, self._on_ready)
         self._socket.send(self._retry_state.payload, zmq.NOBLOCK)
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         assert self._socket is not None
         try:
             payload = self._socket.recv(zmq.NOBLOCK)

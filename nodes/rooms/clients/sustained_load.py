@@ -18,7 +18,7 @@ from uuid import uuid4
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.beats import NODE_TOPIC, decode_node_beat
@@ -93,7 +93,7 @@ class Pace:
         """Skip all pauses until `count` more transactions have started."""
         self._rushed_until_begun = self._journal.begun + count
 
-    def next_us(self, now: Instant) -> int:
+    def next_us(self, now: ClockReading) -> int:
         """Return the boot time at which a client that starts a transaction now may start the next."""
         rests = self._journal.begun >= self._rushed_until_begun
         return now.boot_us + (self._rest_us if rests else 0)
@@ -104,7 +104,7 @@ class _LoadClient(Protocol):
 
     @property
     def in_flight(self) -> int: ...
-    def on_turn(self, now: Instant) -> None: ...
+    def on_turn(self, now: ClockReading) -> None: ...
     def close(self) -> None: ...
 
 
@@ -187,7 +187,7 @@ class SustainedLoad:
     def deadline(self) -> int | None:
         return read_clock().boot_us + LOOK_US
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         for client in self._clients:
             client.on_turn(now)
 
@@ -218,7 +218,7 @@ class _LoadProgram:
     def in_flight(self) -> int:
         return int(self._request is not None)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         if self._request is None and self.wants_more and now.boot_us >= self._next_us:
             self._request = ProgramRequest(self._name, 1, 0, self._shared.terms.current(), str(uuid4()))
             self._began_us, self._retry_us = now.boot_us, 0
@@ -233,7 +233,7 @@ class _LoadProgram:
             self._socket.close()
             self._socket = None
 
-    def _send(self, request: ProgramRequest, now: Instant) -> None:
+    def _send(self, request: ProgramRequest, now: ClockReading) -> None:
         """Send the request, on a new socket if the previous one is still waiting for a reply."""
         self._retry_us = now.boot_us + PROGRAM_PATIENCE_US
         if self._socket is None or not self._socket.poll(0, zmq.POLLOUT):
@@ -245,7 +245,7 @@ class _LoadProgram:
             self._shared.loop.register(self._socket, self._on_ready)
         self._socket.send(wire.encode(request, self._encoding), zmq.NOBLOCK)
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         assert self._socket is not None
         try:
             payload = self._socket.recv(zmq.NOBLOCK)
@@ -256,7 +256,7 @@ class _LoadProgram:
             if request is not None and isinstance(message, Res) and message.transaction_id == request.transaction_id:
                 self._handle_reply(message, now)
 
-    def _handle_reply(self, res: Res, now: Instant) -> None:
+    def _handle_reply(self, res: Res, now: ClockReading) -> None:
         if res.status in (UNAVAILABLE, UNKNOWN):
             self._retry_us = now.boot_us + PAUSE_US
         elif self._first is None:
@@ -308,7 +308,7 @@ class _DirectClient:
     def in_flight(self) -> int:
         return len(self._transactions)
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         if self.wants_more and now.boot_us >= self._next_us:
             self._fill(now)
         due = [tx for tx in self._transactions.values() if now.boot_us - tx.sent_us >= PATIENCE_US]
@@ -321,7 +321,7 @@ class _DirectClient:
             for tx in due:
                 tx.sent_us = now.boot_us
 
-    def _fill(self, now: Instant) -> None:
+    def _fill(self, now: ClockReading) -> None:
         while len(self._transactions) < self._window:
             reserve = Reserve(
                 str(uuid4()), self._faculty_id, "Load", 1, "Load", self._shared.terms.current(), CLASSROOMS, LABS
@@ -335,7 +335,7 @@ class _DirectClient:
             self._shared.loop.unregister(socket)
             socket.close()
 
-    def _on_beats(self, beats: Socket, now: Instant) -> None:
+    def _on_beats(self, beats: Socket, now: ClockReading) -> None:
         for frames in drain(beats):
             beat = decode_node_beat(frames[0])
             if beat is None or not beat.active or beat.epoch <= self._epoch:
@@ -346,13 +346,13 @@ class _DirectClient:
                 for tx in self._transactions.values():
                     tx.sent_us = 0
 
-    def _on_ready(self, dealer: Socket, now: Instant) -> None:
+    def _on_ready(self, dealer: Socket, now: ClockReading) -> None:
         for frames in drain(dealer):
             for message in wire.decode_answers(frames[-1]).messages:
                 if isinstance(message, Proposal | Res) and message.transaction_id in self._transactions:
                     self._handle_reply(self._transactions[message.transaction_id], message, now)
 
-    def _handle_reply(self, tx: _LoadTransaction, message: Proposal | Res, now: Instant) -> None:
+    def _handle_reply(self, tx: _LoadTransaction, message: Proposal | Res, now: ClockReading) -> None:
         if isinstance(message, Proposal):
             if tx.answer is None:
                 accept = self._shared.rng.random() < ACCEPT_SHARE

@@ -7,7 +7,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.loop import drain
 from nodes.rooms.faculty.shell import FacultyShell
 from nodes.rooms.faculty.uplinks import LastingConnections
@@ -42,7 +42,7 @@ class DealerUplink(LastingConnections):
         on_ready = partial(self._on_ready, server)
         self._shell.loop.register(self._shell.dealers[server], on_ready, until_writable=until_writable)
 
-    def _on_ready(self, server: str, now: Instant) -> None:
+    def _on_ready(self, server: str, now: ClockReading) -> None:
         if server in self.full and self._shell.takes(server):
             self.full.remove(server)
             self._listen(server)

@@ -8,7 +8,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys import principals
 from nodes.rooms.faculty.shell import FacultyShell
 from nodes.rooms.faculty.uplinks import CONNECTIONS_MAX, FreshConnections
@@ -50,7 +50,7 @@ class ReqUplink(FreshConnections[Socket]):
         shell.loop.register(socket, partial(self._on_answer, transaction_id, server, socket))
         return socket
 
-    def _on_answer(self, transaction_id: str, server: str, socket: Socket, now: Instant) -> None:
+    def _on_answer(self, transaction_id: str, server: str, socket: Socket, now: ClockReading) -> None:
         try:
             frames = socket.recv_multipart(zmq.NOBLOCK)
         except zmq.Again:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from es.log.directory_lock import DirectoryLock
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
 from nodes.keys.followed_keys import FollowedKeys
 from nodes.process.exporter import Exporter, registry_of
@@ -104,7 +104,7 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
     closers = [*(member.close for member in members), shared.gate.close]
     together = SharedLoopParticipant([(member.part, member.shell) for member in members])
 
-    def end(now: Instant) -> None:
+    def end(now: ClockReading) -> None:
         shared.gate.is_shut = True
         quiet_us = end_us = now.boot_us
         while end_us < min(quiet_us + QUIET_US, now.boot_us + END_WITHIN_US):

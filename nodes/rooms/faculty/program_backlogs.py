@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import Limits
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
@@ -83,7 +83,7 @@ class ProgramBacklogs(Generic[S]):
         self._effects: list[Effect] = []
 
     def on_payload(
-        self, session: S, identity: Hashable, speaks_for: int | None, payload: Payload, now: Instant
+        self, session: S, identity: Hashable, speaks_for: int | None, payload: Payload, now: ClockReading
     ) -> list[Effect]:
         """Queue a program's message for `admit`. The sender may act only as program `speaks_for` (None: as any)."""
         queued = _QueuedRequest(session, identity, speaks_for, payload, now.boot_us)
@@ -95,7 +95,7 @@ class ProgramBacklogs(Generic[S]):
                 self._ignored[BACKLOG_FULL] += 1
         return self._taken_effects()
 
-    def admit(self, now: Instant) -> list[Effect]:
+    def admit(self, now: ClockReading) -> list[Effect]:
         """Pass one loop iteration's share of requests to the core. Call this only if `queues.next_turn_us` is set."""
         under_way_max = IN_FLIGHT_MAX if self._core.follows is None else self._under_way_max
         self.queues.take_turn(under_way_max - self._core.in_flight, now)
@@ -105,11 +105,11 @@ class ProgramBacklogs(Generic[S]):
         """Free the in-flight slot of the program that was answered."""
         self.queues.end(route.identity)
 
-    def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: Instant) -> CarriedOut:
+    def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: ClockReading) -> CarriedOut:
         self._ask(self._core.on_request, queued, now)
         return CarriedOut(1 + len(queued.payload) // SMALL_BYTES, is_finished=True)
 
-    def _is_revoked_or_late(self, queued: _QueuedRequest[S], now: Instant) -> bool:
+    def _is_revoked_or_late(self, queued: _QueuedRequest[S], now: ClockReading) -> bool:
         if self._refuse_if_revoked(queued.session):
             return True
         is_late = now.boot_us - queued.received_us > WAIT_US_MAX
@@ -117,7 +117,7 @@ class ProgramBacklogs(Generic[S]):
             self._ask(self._core.on_excess, queued, now)
         return is_late
 
-    def _ask(self, ask: Callable[..., list[Effect]], queued: _QueuedRequest[S], now: Instant) -> None:
+    def _ask(self, ask: Callable[..., list[Effect]], queued: _QueuedRequest[S], now: ClockReading) -> None:
         request, encoding = wire.decode_program_request(bytes(queued.payload))
         if isinstance(request, Dropped):
             self._ignored[request.why] += 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.rooms.faculty.effects import Timed
 from nodes.rooms.wire.schema import Receipt, Res
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
@@ -41,7 +41,7 @@ class Transaction:
     stood: tuple[Reserve, Receipt] | None = None
     refusal: Res | None = field(default=None, repr=False)
 
-    def timed(self, leg: str, began_us: int, now: Instant, status: str = "", code: str | None = None) -> Timed:
+    def timed(self, leg: str, began_us: int, now: ClockReading, status: str = "", code: str | None = None) -> Timed:
         """Return the effect that records a leg from `began_us` until now."""
         reserve = self.reserve
         us = now.boot_us - began_us

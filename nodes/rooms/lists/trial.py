@@ -8,7 +8,7 @@ from itertools import chain
 from typing import NamedTuple
 from uuid import UUID, uuid5
 
-from es.machine import Accepted, Answered, Decision
+from es.machine import Accepted, Decision, ReadResult
 from nodes.rooms.lists.former import Former, Group, Wish, former_by_wish, rooms_not_in_list
 from projections.rooms.best_fit import index_of
 from projections.rooms.commands import ACCEPTED, Answer, Proposal, Release, Reserve, Result
@@ -164,7 +164,7 @@ class Rehearsal:
             wish.classrooms, wish.labs, fit=wish.fit,
         )  # fmt: skip
         decision = self._machine.decide(reserve, self._now_us)
-        is_known = isinstance(decision, Answered) and decision.seq is not None
+        is_known = isinstance(decision, ReadResult) and decision.seq is not None
         self._evolve(decision)
         if isinstance(decision.answer, Proposal):
             decision = self._machine.decide(Answer(wish.transaction_id, wish.faculty_id, accept=True), self._now_us)

@@ -22,7 +22,7 @@ from typing import Any, Final
 import zmq
 
 from es.descriptors import with_reserve
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, drain
 from nodes.rooms.server.jobs import DECODE, ENCODE, READY, pack, unpack
@@ -184,7 +184,7 @@ class Broker:
             queue.bytes -= sum(map(len, requests))
             self._busy[route] = Busy(job_ids, now_us, pid)
 
-    def tick(self, now: Instant) -> None:
+    def tick(self, now: ClockReading) -> None:
         """Restart dead workers, kill stuck ones and dispatch queued jobs."""
         if now.boot_us >= self.next_check_us:
             self.next_check_us = now.boot_us + RESPAWN_US
@@ -217,7 +217,7 @@ class Broker:
         if self._own_directory is not None:
             shutil.rmtree(self._own_directory, ignore_errors=True)
 
-    def _start(self, process: Process, now: Instant) -> None:
+    def _start(self, process: Process, now: ClockReading) -> None:
         process.started_us = now.boot_us
         command = [sys.executable, "-m", "nodes.rooms.server.worker", self._endpoint, str(os.getpid())]
         process.end, held = with_reserve(os.pipe)
@@ -227,7 +227,7 @@ class Broker:
             os.close(held)
         self._loop.register(process.end, partial(self._on_death, process))
 
-    def _on_death(self, process: Process, now: Instant) -> None:
+    def _on_death(self, process: Process, now: ClockReading) -> None:
         """Requeue the jobs of a dead worker and schedule its restart."""
         assert process.popen is not None
         pid, status = process.popen.pid, process.popen.wait()
@@ -261,7 +261,7 @@ class Broker:
                 self.ignored["worker stuck"] += 1
                 process.popen.kill()
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         for route, *frames in drain(self._router):
             results = [unpack(frame) for frame in frames]
             if results[0][0] == READY:

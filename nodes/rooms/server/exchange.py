@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Iterator
 from functools import partial
 from typing import Any, Generic, Protocol, TypeAlias, TypeVar
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
 from nodes.rooms.server.jobs import tagged
@@ -121,5 +121,5 @@ class Outbox(Generic[S]):
             payloads += [(session, payload) for payload in joined]
         return payloads
 
-    def _on_encoded(self, session: S, payload: bytes, now: Instant) -> None:
+    def _on_encoded(self, session: S, payload: bytes, now: ClockReading) -> None:
         self._payloads.append((session, payload))

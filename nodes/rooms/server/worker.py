@@ -10,7 +10,7 @@ import os
 import sys
 from typing import Any
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process import logs
 from nodes.process.loop import Loop, drain, run_process
 from nodes.process.parent import die_with_parent
@@ -30,13 +30,13 @@ class Worker:
         """Return None: a worker has no timers."""
         return None
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Do nothing: results are sent as soon as their job is done."""
 
     def close(self) -> None:
         self._dealer.close()
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         for frames in drain(self._dealer):
             self._dealer.send_multipart([_result_of(frame) for frame in frames])
 

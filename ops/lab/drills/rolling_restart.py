@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from es.testing.real_time import Span
+from es.testing.real_time import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.running import RunningCluster, running_cluster
@@ -104,7 +104,7 @@ def _restart(scene: Scene, cluster: RunningCluster, role: Role, load: SustainedL
     return Restart(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
 
 
-def spans_of(scene: Scene, role: Role, load: SustainedLoad, from_us: int) -> list[Span]:
+def spans_of(scene: Scene, role: Role, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
     """Return the transactions completed after `from_us`.
 
     For a faculty role, return only that faculty's accepted ones.

@@ -10,7 +10,7 @@ from enum import Enum
 from itertools import pairwise
 from typing import Any, Final
 
-from es.testing.real_time import Span
+from es.testing.real_time import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.observe import observe, unreadiness
@@ -179,13 +179,13 @@ def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hol
     )
 
 
-def longest_gap_us(spans: Sequence[Span], from_us: int) -> int:
+def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     """Return the longest interval after `from_us` in which no transaction completed."""
     ends = [from_us, *sorted(span.ended_us for span in spans if span.ended_us > from_us)]
     return max((later - earlier for earlier, later in pairwise(ends)), default=0)
 
 
-def asked_and_answered(spans: Sequence[Span], course: Course) -> int:
+def asked_and_answered(spans: Sequence[RequestSpan], course: Course) -> int:
     """Count the transactions that both started and completed during the fault."""
     return sum(course.began_us < span.began_us and span.ended_us < course.ended_us for span in spans)
 

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from es.replication.effects import Refusal
-from es.testing.checker import Violation
-from es.testing.cluster import Cluster
-from es.testing.repeating_clients import Client, RepeatingClients
+from es.testing.checker import InvariantViolation
+from es.testing.cluster import SimulatedCluster
+from es.testing.repeating_clients import RetryingClient, RetryingClients
 from projections.chat.checker import check_registry
 from projections.chat.registry import (
     NAME,
@@ -34,8 +34,8 @@ COMMON: Final = 6
 """Number of shared groups, and of shared users, that all clients create and delete."""
 
 
-class ChatLoad(RepeatingClients):
-    """A workload (`es.testing.cluster.Load`) of random chat registry commands."""
+class ChatLoad(RetryingClients):
+    """A workload (`es.testing.cluster.Workload`) of random chat registry commands."""
 
     application = NAME
 
@@ -46,7 +46,7 @@ class ChatLoad(RepeatingClients):
 
         self.epochs: dict[str, int] = {}
 
-    def next_command(self, client: Client) -> Command:
+    def next_command(self, client: RetryingClient) -> Command:
         """Return a random command on the client's own or the shared users and groups."""
         own = f"{client.name}.{client.number}"
         group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
@@ -73,16 +73,16 @@ class ChatLoad(RepeatingClients):
         elif isinstance(request, BeginEpoch):
             known = self.epochs.setdefault(request.life, answer.epoch)
             if known != answer.epoch or len({*self.epochs.values()}) < len(self.epochs):
-                raise Violation("epoch", f"{request.life} got conflicting epoch {answer.epoch}: {self.epochs}")
+                raise InvariantViolation("epoch", f"{request.life} got conflicting epoch {answer.epoch}: {self.epochs}")
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Check the log, and that every acknowledged membership exists in the final state."""
         batches = [*cluster.nodes["a"].log.batches()]
         for broken in check_registry(batches):
-            raise Violation(broken.rule, f"seq {broken.seq}: {broken.sentence}")
+            raise InvariantViolation(broken.rule, f"seq {broken.seq}: {broken.sentence}")
         replica = cluster.nodes["a"].replica
         state = None if replica is None else replica.node.fold.machines[NAME]
         assert isinstance(state, Registry)
         for user, group in self.kept:
             if group not in state.users.get(user, ()):
-                raise Violation("member", f"{user} was added to {group!r} but is not a member")
+                raise InvariantViolation("member", f"{user} was added to {group!r} but is not a member")

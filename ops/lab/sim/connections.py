@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from es.testing.world import LINK_US
 
 
 class Connections:
     """Carry messages between programs, faculties and servers, subject to the cluster's faults and cut links."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: SimulatedCluster) -> None:
         self._cluster = cluster
         self._last_us: dict[tuple[str, str, bytes], int] = {}
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from es.testing.faults import CALM
 from nodes.rooms.clients.program import Asking, NoAnswer, ProgramReply, TimeLimit
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
@@ -75,13 +75,13 @@ class FacultiesLoad:
         self.programs: list[Program] = []
         self.waiting: dict[bytes, Program] = {}
         self.faculties: dict[str, VirtualFaculty] = {}
-        self.cluster: Cluster
+        self.cluster: SimulatedCluster
         self.network: Connections
         self.servers: VirtualServers
 
     # -- Load interface
 
-    def start(self, cluster: Cluster) -> None:
+    def start(self, cluster: SimulatedCluster) -> None:
         """Start the faculties and frontends, and start each program after a random delay."""
         self.cluster = cluster
         self.journal.checker = cluster.checker
@@ -114,7 +114,7 @@ class FacultiesLoad:
         """Fail if called: in this workload, replies go through the servers' frontends."""
         raise AssertionError(f"{node} replied to {waiter} without going through its frontend")
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Check the log, and every reply that clients received against it (I5, I9)."""
         self.journal.check_log(cluster.nodes["a"].log)
 

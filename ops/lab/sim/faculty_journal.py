@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, TypeAlias
 
 from es.log.base import EventLog
-from es.testing.checker import Violation
+from es.testing.checker import InvariantViolation
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
 from ops.lab.sim.journal import Journal
 from projections.rooms import commands, events
@@ -48,17 +48,17 @@ class FacultyJournal(Journal):
     def submitted(self, message: Reserve | Answer) -> bool:
         """Record a message that a faculty sends to a server, and return whether it is the first of its kind.
 
-        Raise `Violation` if no program requested it, if it differs from an earlier SOL for the same request, or if it
-        changes the faculty's answer to the proposal.
+        Raise `InvariantViolation` if no program requested it, if it differs from an earlier SOL for the same request,
+        or if it changes the faculty's answer to the proposal.
         """
         assert message.faculty_id is not None
         transaction = message.faculty_id, message.transaction_id
         if isinstance(message, Answer):
             is_first = transaction not in self.accepts
             if transaction not in self.proposals:
-                raise Violation("I5", f"{message} was sent without a proposal")
+                raise InvariantViolation("I5", f"{message} was sent without a proposal")
             if self.accepts.setdefault(transaction, message.accept) != message.accept:
-                raise Violation("I5", f"{message} is not the first answer")
+                raise InvariantViolation("I5", f"{message} is not the first answer")
         else:
             is_first = transaction not in self.reserves
             self._check_reserve(transaction, message)
@@ -73,10 +73,10 @@ class FacultyJournal(Journal):
             return
         asked = [request for request in self.requests.get(transaction, []) if self._is_asked_by(reserve, request)]
         if not asked:
-            raise Violation("I5", f"{reserve} matches no program's request")
+            raise InvariantViolation("I5", f"{reserve} matches no program's request")
         for earlier in submissions:
             if self._is_asked_by(earlier, asked[0]):
-                raise Violation("I5", f"{reserve} differs from {earlier}, which was sent before")
+                raise InvariantViolation("I5", f"{reserve} differs from {earlier}, which was sent before")
         submissions.append(reserve)
 
     def _is_asked_by(self, reserve: Reserve, request: ProgramRequest) -> bool:
@@ -98,7 +98,7 @@ class FacultyJournal(Journal):
         if isinstance(message, Res):
             self._check_res(transaction, message)
         elif transaction not in self.proposals:
-            raise Violation("I5", f"{message} was never released to faculty {faculty_id}")
+            raise InvariantViolation("I5", f"{message} was never released to faculty {faculty_id}")
         else:
             self.check(self.reserves[transaction], message, self.proposals[transaction][1])
 
@@ -113,17 +113,17 @@ class FacultyJournal(Journal):
                 self._check_untouched(transaction, request, res)
         elif res.status == commands.INVALID:
             if res.code != commands.CONFLICT or len(self.requests[transaction]) == 1:
-                raise Violation("I5", f"{request} got an unexpected {res}")
+                raise InvariantViolation("I5", f"{request} got an unexpected {res}")
             self.conflicts.add((transaction, request))
         elif not is_known:
-            raise Violation("I5", f"a program received {res}, but no server released it")
+            raise InvariantViolation("I5", f"a program received {res}, but no server released it")
         else:
             self._check_res(transaction, res)
             self.in_doubt.discard((transaction, request))
             if self.stands.setdefault(transaction, request) != request:
-                raise Violation("A10", f"{request} received {res}, the result of {self.stands[transaction]}")
+                raise InvariantViolation("A10", f"{request} received {res}, the result of {self.stands[transaction]}")
         if self.stands.get(transaction) == request and (transaction, request) in self.conflicts:
-            raise Violation("A10", f"{request} received both a result and a conflict error")
+            raise InvariantViolation("A10", f"{request} received both a result and a conflict error")
 
     def left_in_doubt(self, transaction: Transaction, request: ProgramRequest) -> None:
         """Record that a program got no definite reply, so the request may or may not have taken effect."""
@@ -131,13 +131,13 @@ class FacultyJournal(Journal):
 
     def _check_untouched(self, transaction: Transaction, request: ProgramRequest, res: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
-            raise Violation("I5", f"a program received {res} although its transaction had a proposal")
+            raise InvariantViolation("I5", f"a program received {res} although its transaction had a proposal")
         self.untouched.add((transaction, request))
 
     def _check_res(self, transaction: Transaction, res: Res) -> None:
         if res.status == commands.UNAVAILABLE:
             if res.code not in (commands.BUSY, commands.LIMIT_REACHED, NOT_ACTIVE):
-                raise Violation("I5", f"{res} has a code that is invalid for its status")
+                raise InvariantViolation("I5", f"{res} has a code that is invalid for its status")
             return
         seq = None if res.receipt is None else res.receipt.seq
         result = Result(*res[:7])
@@ -145,19 +145,19 @@ class FacultyJournal(Journal):
         if res.receipt is not None:
             first = self.receipts.setdefault(res.receipt.seq, res.receipt)
             if res.receipt[:3] != first[:3] or not 1 <= res.receipt.copies <= 2:
-                raise Violation("I5", f"{res} has an invalid receipt or one that differs from {first}")
+                raise InvariantViolation("I5", f"{res} has an invalid receipt or one that differs from {first}")
 
     def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
         """Return the command that a reply answers: the ACK, the conflicting SOL or the original SOL."""
         if transaction not in self.reserves:
-            raise Violation("I5", f"{answer} refers to transaction {transaction}, which was never started")
+            raise InvariantViolation("I5", f"{answer} refers to transaction {transaction}, which was never started")
         if isinstance(answer, Result):
             if answer.code == commands.CONFLICT:
                 return self.submissions[transaction][-1]
             if answer.status == commands.ACCEPTED or answer.code == commands.REJECTED:
                 accept = answer.status == commands.ACCEPTED
                 if self.accepts.get(transaction) is not accept:
-                    raise Violation("I5", f"{answer} of {transaction} does not match the faculty's ACK")
+                    raise InvariantViolation("I5", f"{answer} of {transaction} does not match the faculty's ACK")
                 return Answer(transaction[1], transaction[0], accept)
         return self.reserves[transaction]
 
@@ -173,7 +173,7 @@ class FacultyJournal(Journal):
         for receipt in self.receipts.values():
             batch = log.batch_at(receipt.seq)
             if batch is None or (batch.epoch, batch.hash.hex()) != (receipt.epoch, receipt.hash):
-                raise Violation("I5", f"{receipt} is not in the log")
+                raise InvariantViolation("I5", f"{receipt} is not in the log")
         for batch in log.batches():
             for entry in batch.entries:
                 if entry.application != NAME or entry.type not in ("Reserved", "Denied"):
@@ -187,8 +187,10 @@ class FacultyJournal(Journal):
         for request in self.requests[transaction]:
             is_logged = (request.classrooms, request.labs, request.partial) == in_log
             if is_logged and (transaction, request) in self.untouched:
-                raise Violation("I5", f"{transaction} received UNAVAILABLE, but {event} is in the log")
+                raise InvariantViolation("I5", f"{transaction} received UNAVAILABLE, but {event} is in the log")
             if is_logged and (transaction, request) in self.conflicts:
-                raise Violation("A10", f"{request} received a conflict error, but {event} is in the log")
+                raise InvariantViolation("A10", f"{request} received a conflict error, but {event} is in the log")
             if not is_logged and self.stands.get(transaction) == request:
-                raise Violation("A10", f"{request} received a result, but the log has a different request: {event}")
+                raise InvariantViolation(
+                    "A10", f"{request} received a result, but the log has a different request: {event}"
+                )

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 from es.codec import Batch
 from es.replication import leading as leading_module
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
 from nodes.rooms.clients.program import Asking
@@ -23,7 +23,7 @@ _on_request = FacultyCore.on_request
 _push_expiry = FrontendCore._push_expiry
 
 
-def _retry_under_a_new_id(self: FacultyCore, now: Instant) -> list[Effect]:
+def _retry_under_a_new_id(self: FacultyCore, now: ClockReading) -> list[Effect]:
     for transaction_id, transaction in list(self._in_flight.items()):
         if now.boot_us >= transaction.retry_at_us:
             del self._in_flight[transaction_id]
@@ -37,7 +37,7 @@ def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = Non
     return Res(transaction_id, DENIED, NOT_ENOUGH_ROOMS, "no rooms were found in time")
 
 
-def _follow_any_active(self: FacultyCore, now: Instant) -> list[Effect]:
+def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
     seen = self._seen
     self._seen = {name: _Seen(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
     effects = _follow(self, now)
@@ -49,7 +49,7 @@ def _forget_doubt(self: FacultyCore, transaction: Transaction) -> bool:  # noqa:
     return transaction.attempts == transaction.refusals
 
 
-def _save_programs_last(self: FacultyCore, route: object, request: ProgramRequest, now: Instant) -> list[Effect]:
+def _save_programs_last(self: FacultyCore, route: object, request: ProgramRequest, now: ClockReading) -> list[Effect]:
     return sorted(_on_request(self, route, request, now), key=lambda effect: isinstance(effect, SavePrograms))
 
 

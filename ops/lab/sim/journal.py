@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from es.log.base import EventLog
-from es.testing.checker import Checker, Violation
+from es.testing.checker import InvariantChecker, InvariantViolation
 from projections.rooms import commands, events
 from projections.rooms.checker import EVENTS_OF_ENDINGS, Observation, Transaction, check_rooms
 from projections.rooms.commands import (
@@ -36,11 +36,12 @@ FORGOTTEN = {commands.TERM_CLOSED, commands.UNKNOWN_TRANSACTION}
 class Journal:
     """The requests and replies of every transaction, keyed by (faculty id, transaction id).
 
-    Raises `Violation` as soon as a reply contradicts an earlier one (I5) or the real-time order of requests (I6).
+    Raises `InvariantViolation` as soon as a reply contradicts an earlier one (I5) or the real-time order of requests
+    (I6).
     """
 
     def __init__(self) -> None:
-        self.checker: Checker
+        self.checker: InvariantChecker
         self.reserves: dict[Transaction, Reserve] = {}
         self.proposals: dict[Transaction, tuple[Proposal, int | None]] = {}
         self.results: dict[Transaction, tuple[Result, int | None]] = {}
@@ -143,7 +144,7 @@ class Journal:
             if result.status == commands.ACCEPTED and seq is not None
         ]
         for violation in check_rooms(log.batches(), observed):
-            raise Violation("I9", f"{violation.rule} at seq {violation.seq}: {violation.sentence}")
+            raise InvariantViolation("I9", f"{violation.rule} at seq {violation.seq}: {violation.sentence}")
         self._check_receipts(log)
         self._check_holds(log)
 
@@ -157,15 +158,17 @@ class Journal:
         for batch in log.batches():
             for entry in batch.entries:
                 if (act := acts.pop(batch.first_seq + entry.offset, entry.request_id)) != entry.request_id:
-                    raise Violation("I5", f"a reply referred to {act!r}, but the log has {entry.request_id!r} there")
+                    raise InvariantViolation(
+                        "I5", f"a reply referred to {act!r}, but the log has {entry.request_id!r} there"
+                    )
                 expected = reported.pop(batch.first_seq + entry.offset, None)
                 if expected is None:
                     continue
                 found = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
                 if found != expected:
-                    raise Violation("I5", f"a reply referred to {expected}, but the log has {found} there")
+                    raise InvariantViolation("I5", f"a reply referred to {expected}, but the log has {found} there")
         if reported or acts:
-            raise Violation("I5", f"replies referred to events that are not in the log: {reported or acts}")
+            raise InvariantViolation("I5", f"replies referred to events that are not in the log: {reported or acts}")
 
     def _check_holds(self, log: EventLog) -> None:
         """Check that every expired hold lasted at least `hold_ms` in real time (A9).
@@ -186,7 +189,9 @@ class Journal:
                 elif entry.type == "Expired":
                     began_us, hold_ms = held.pop(key)
                     if read_us - began_us < hold_ms * 1_000:
-                        raise Violation("A9", f"{key} expired {(read_us - began_us) // 1_000} ms after it began")
+                        raise InvariantViolation(
+                            "A9", f"{key} expired {(read_us - began_us) // 1_000} ms after it began"
+                        )
             before_us = read_us
 
 
@@ -197,4 +202,4 @@ def _transaction(command: Reserve | Answer | Release) -> Transaction:
 
 def _expect(condition: bool, command: Any, *replies: Any) -> None:
     if not condition:
-        raise Violation("I5", f"{command} got an unexpected reply: {' after '.join(map(str, replies))}")
+        raise InvariantViolation("I5", f"{command} got an unexpected reply: {' after '.join(map(str, replies))}")

@@ -6,9 +6,9 @@ from typing import Any
 
 from es.codec import BatchBuilder
 from es.limits import DUE_EVENTS_PER_BATCH
-from es.machine import Answered, Decision, Event
-from es.replication.instant import Instant
-from es.replication.leading import Leading
+from es.machine import Decision, Event, ReadResult
+from es.replication.instant import ClockReading
+from es.replication.leading import PrimaryRole
 from es.replication.log_clock import LogClock
 from es.testing import mutants as kernel
 from es.testing.chain_mutants import CHAIN_MUTANTS
@@ -30,7 +30,7 @@ from projections.rooms.timetable import Timetable
 _decide = Rooms.decide
 
 
-def _expire_silently(self: Leading, batch: BatchBuilder) -> None:
+def _expire_silently(self: PrimaryRole, batch: BatchBuilder) -> None:
     fold = self.node.fold
     for machine in fold.machines.values():
         for event in machine.due(batch.ts_us, DUE_EVENTS_PER_BATCH):
@@ -43,7 +43,7 @@ def _decide_again(self: Rooms, command: Any, now_us: int) -> Decision:
     return _decide(self, command, now_us)
 
 
-def _wall_ts(self: LogClock, now: Instant) -> int:  # noqa: ARG001 - patched signature
+def _wall_ts(self: LogClock, now: ClockReading) -> int:  # noqa: ARG001 - patched signature
     return now.wall_us
 
 
@@ -97,12 +97,12 @@ def _extend_nothing(self: Holds, by_us: int) -> None:
 
 
 def _repeat_without_compare(state: Inventory, command: Reserve, kept: Outcome) -> Decision:
-    return Answered(decide._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
+    return ReadResult(decide._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
 
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
-        "A9", "a hold ends on the primary without an event", ((Leading, "_expire", _expire_silently),)
+        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_expire", _expire_silently),)
     ),
     "no duplicate table": Mutant("A10", "a retry is decided again", ((Rooms, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from es.replication.effects import Refusal
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from ops.lab.sim.journal import Journal
 from ops.lab.sim.small_rooms import nothing_held
 from projections.rooms import commands
@@ -53,11 +53,11 @@ class RoomsLoad:
         self.commands = 0
         self.stopped = False
         self.journal = Journal()
-        self.cluster: Cluster
+        self.cluster: SimulatedCluster
 
     # -- Load interface
 
-    def start(self, cluster: Cluster) -> None:
+    def start(self, cluster: SimulatedCluster) -> None:
         """Start each client and the registrar after a random delay."""
         self.cluster = cluster
         self.journal.checker = cluster.checker
@@ -85,7 +85,7 @@ class RoomsLoad:
             client.target = node
             self._advance(client, client.command, answer)
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """Check the log, and every reply that clients received against it (I5, I9)."""
         self.journal.check_log(cluster.nodes["a"].log)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.limits import Bounds
 from projections.rooms.machine import Rooms
@@ -44,7 +44,7 @@ def machine_with_joined_rooms() -> Rooms:
     return Rooms(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
-def nothing_held(cluster: Cluster) -> bool:
+def nothing_held(cluster: SimulatedCluster) -> bool:
     """Return whether no active node has an outstanding hold."""
     replicas = [cluster.nodes[name].replica for name in cluster.active()]
     return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)

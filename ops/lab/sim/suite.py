@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from es.machine import Machine
 from es.testing import schedule
-from es.testing.checker import Violation
-from es.testing.cluster import Load
-from es.testing.coverage import NOT_COVERED, Coverage
+from es.testing.checker import InvariantViolation
+from es.testing.cluster import Workload
+from es.testing.coverage import NOT_COVERED, FaultCoverage
 from es.testing.directed import DIRECTED
 from es.testing.faults import FaultProfile
 from es.testing.ledger import Ledger
@@ -32,7 +32,7 @@ FACULTIES = "faculties"
 TERMS = "terms"
 CHAT = "chat"
 
-LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Load]]] = {
+LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
     LEDGER: (lambda: (Ledger(),), LedgerLoad),
     ROOMS: (lambda: (machine(),), RoomsLoad),
     FACULTIES: (lambda: (machine(),), FacultiesLoad),
@@ -81,7 +81,7 @@ class Failure(NamedTuple):
     @classmethod
     def of(cls, where: Schedule | str, error: Exception) -> Failure:
         """Build a failure from the exception that a schedule raised."""
-        if isinstance(error, Violation):
+        if isinstance(error, InvariantViolation):
             return cls(where, error.name, str(error))
         return cls(where, type(error).__name__, f"{type(error).__name__}: {error}")
 
@@ -102,7 +102,7 @@ class Tally(NamedTuple):
     commands: int
     faults: int
     counts: Counter[str]
-    coverage: Coverage
+    coverage: FaultCoverage
     failure: Failure | None
 
     def __add__(self, other: Tally) -> Tally:  # type: ignore[override]

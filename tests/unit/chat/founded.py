@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from es.codec import GENESIS_HASH, Batch, Entry, encode_batch
+from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from projections.chat.events import GroupCreated, Record, UserCreated, event_of
 from projections.chat.registry import NAME
 
@@ -12,7 +12,7 @@ from projections.chat.registry import NAME
 def batch_of(records: Sequence[Record], first_seq: int = 1, prev_hash: bytes = GENESIS_HASH) -> Batch:
     """These records as the next committed batch."""
     events = [event_of(record, "operator:local") for record in records]
-    entries = [Entry(offset, NAME, *event) for offset, event in enumerate(events)]
+    entries = [LogEntry(offset, NAME, *event) for offset, event in enumerate(events)]
     return encode_batch(1, first_seq, prev_hash, 0, entries)
 
 

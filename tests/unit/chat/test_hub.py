@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.chat import hub as hub_module
 from nodes.chat.hub import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, Hub
 from nodes.chat.recent_numbers import KEPT_MAX, RecentNumbers
@@ -21,7 +21,7 @@ from tests.unit.chat.founded import batch_of, founded
 
 ANA, LUIS, EVA = Principal("user", "ana"), Principal("user", "luis"), Principal("censor", "eva")
 OWN = {"ana": ["one", "two"], "luis": ["one", "two"]}
-NOW = Instant(boot_us=7, wall_us=1_766_000_000_000_000)
+NOW = ClockReading(boot_us=7, wall_us=1_766_000_000_000_000)
 
 
 def founded_hub() -> Hub[str]:

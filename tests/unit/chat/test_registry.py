@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from es.machine import Accepted, Answered, Refused
+from es.machine import Accepted, ReadResult, Refused
 from nodes.chat.hub import Hub
 from projections.chat import registry
 from projections.chat.checker import check_registry
@@ -73,7 +73,7 @@ def test_what_cannot_be_is_refused(two_groups: Registry, request_: Request, code
      Leave("ana", "two")],
 )  # fmt: skip
 def test_what_is_so_already_is_ok_and_no_event(two_groups: Registry, request_: Request) -> None:
-    assert two_groups.decide(Command("operator:local", request_), 0) == Answered(RegistryAnswer("OK"))
+    assert two_groups.decide(Command("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
 
 
 def test_a_lock_service_has_one_epoch_however_often_it_asks() -> None:

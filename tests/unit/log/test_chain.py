@@ -2,12 +2,12 @@
 
 import pytest
 
-from es.codec import GENESIS_HASH, Batch, Entry, encode_batch
-from es.log.base import EMPTY, Head, Write
-from es.log.chain import Durable, broken_link, extend, head_of
+from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
+from es.log.base import EMPTY, LogHead, LogWrite
+from es.log.chain import DurableState, broken_link, extend, head_of
 
-ENTRY = Entry(0, "rooms", "Reserved", 1, "faculty:3", "", None)
-HEAD = Head(seq=4, epoch=2, hash=b"h" * 32, ts_us=1_000)
+ENTRY = LogEntry(0, "rooms", "Reserved", 1, "faculty:3", "", None)
+HEAD = LogHead(seq=4, epoch=2, hash=b"h" * 32, ts_us=1_000)
 
 
 def batch(*, first_seq: int = 5, prev_hash: bytes = HEAD.hash, epoch: int = 2, ts_us: int = 1_000) -> Batch:
@@ -16,7 +16,7 @@ def batch(*, first_seq: int = 5, prev_hash: bytes = HEAD.hash, epoch: int = 2, t
 
 def test_a_batch_of_the_same_epoch_and_time_may_follow() -> None:
     assert broken_link(HEAD, batch()) is None
-    assert extend(HEAD, [batch()]) == head_of(batch()) == Head(5, 2, batch().hash, 1_000)
+    assert extend(HEAD, [batch()]) == head_of(batch()) == LogHead(5, 2, batch().hash, 1_000)
 
 
 @pytest.mark.parametrize(
@@ -42,8 +42,8 @@ def test_a_first_batch_follows_nothing() -> None:
 
 
 def test_a_write_changes_what_it_names_and_keeps_the_rest() -> None:
-    before = Durable(HEAD, 3, {"promised": b"2"})
-    after = before.after(Write([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
-    assert after == Durable(head_of(batch()), 5, {"promised": b"2", "register": b"r"})
+    before = DurableState(HEAD, 3, {"promised": b"2"})
+    after = before.after(LogWrite([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
+    assert after == DurableState(head_of(batch()), 5, {"promised": b"2", "register": b"r"})
     assert before.records == {"promised": b"2"}
-    assert after.after(Write(), after.head) == after
+    assert after.after(LogWrite(), after.head) == after

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from es.codec import Batch, Entry, encode_batch
+from es.codec import Batch, LogEntry, encode_batch
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, EPOCH_MAX, NAME_CHARS_MAX, SEQ_MAX
-from es.log.base import EMPTY, Identity, Write
+from es.log.base import EMPTY, LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.checkpoint import (
     SIGNATURE_BYTES,
@@ -29,7 +29,7 @@ from es.log.checkpoint import (
 from es.log.memory import MemoryLog
 
 SEED, OTHER_SEED = bytes(range(32)), bytes(32)
-OWN = Identity("c", "a", "a1")
+OWN = NodeIdentity("c", "a", "a1")
 NAMES = st.text(min_size=1, max_size=NAME_CHARS_MAX)
 NUMBERS = st.integers(0, (1 << 63) - 1)
 HASHES = st.binary(min_size=32, max_size=32)
@@ -44,15 +44,15 @@ def chain(*sizes: int, mark: str = "") -> list[Batch]:
     batches: list[Batch] = []
     head = EMPTY
     for size in sizes:
-        entries = [Entry(offset, "x", f"Event{mark}", 1, "es", "", None) for offset in range(size)]
+        entries = [LogEntry(offset, "x", f"Event{mark}", 1, "es", "", None) for offset in range(size)]
         batches.append(encode_batch(1, head.seq + 1, head.hash, head.ts_us + 1, entries))
         head = head_of(batches[-1])
     return batches
 
 
-def log_of(batches: Sequence[Batch], identity: Identity = OWN) -> MemoryLog:
+def log_of(batches: Sequence[Batch], identity: NodeIdentity = OWN) -> MemoryLog:
     log = MemoryLog(identity)
-    log.write(Write(batches))
+    log.write(LogWrite(batches))
     return log
 
 

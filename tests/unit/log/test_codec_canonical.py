@@ -7,10 +7,10 @@ from typing import Any
 import msgpack
 import pytest
 
-from es.codec import GENESIS_HASH, Entry, decode_batch, encode_batch, is_canonical
+from es.codec import GENESIS_HASH, LogEntry, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
 
-PLAIN = encode_batch(1, 1, GENESIS_HASH, 5, [Entry(0, "ledger", "Credited", 1, "client", "x", None)])
+PLAIN = encode_batch(1, 1, GENESIS_HASH, 5, [LogEntry(0, "ledger", "Credited", 1, "client", "x", None)])
 
 
 def with_body(packed: bytes) -> bytes:
@@ -58,7 +58,7 @@ def test_a_longer_form_of_the_same_is_not(packed: bytes) -> None:
     [("version", 1.0), ("version", True), ("version", "1"), ("actor", b"x"), ("actor", None), ("request_id", 1)],
 )
 def test_a_field_of_another_type_is_not(field: str, value: Any) -> None:
-    entry = Entry(0, "ledger", "Credited", 1, "client", "x", None)._replace(**{field: value})
+    entry = LogEntry(0, "ledger", "Credited", 1, "client", "x", None)._replace(**{field: value})
     assert not is_canonical(decode_batch(encode_batch(1, 1, GENESIS_HASH, 5, [entry]).data))
 
 

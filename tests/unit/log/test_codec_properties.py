@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from es.codec import GENESIS_HASH, Batch, Entry, decode_batch, encode_batch, is_canonical
+from es.codec import GENESIS_HASH, Batch, LogEntry, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
 
 SCALARS = st.none() | st.booleans() | st.integers(-(2**63), 2**64 - 1) | st.text(max_size=20) | st.binary(max_size=40)
@@ -18,7 +18,7 @@ BODIES = st.recursive(SCALARS, lambda inner: st.lists(inner, max_size=5).map(tup
 def batches(draw: st.DrawFn) -> Batch:
     count = draw(st.integers(1, 6))
     entries = [
-        Entry(
+        LogEntry(
             offset, draw(st.text(max_size=8)), draw(st.text(max_size=12)), draw(st.integers(0, 300)),
             draw(st.text(max_size=12)), draw(st.binary(min_size=16, max_size=16) | st.text(max_size=36)), draw(BODIES),
         )

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from threading import Thread
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
 from nodes.rooms import wire
@@ -34,7 +34,7 @@ class GuardedDoor:
         self._thread = Thread(target=self.loop.run, args=(self,))
         self._thread.start()
 
-    def _on_asked(self, now: Instant) -> None:
+    def _on_asked(self, now: ClockReading) -> None:
         for received in self._door.messages():
             answer = self._answers[min(self.asked, len(self._answers) - 1)]
             self.asked += 1  # before somebody can have the answer
@@ -43,7 +43,7 @@ class GuardedDoor:
     def deadline(self) -> int:
         return self._authenticator.deadline()
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self._authenticator.tick(now)
 
     def close(self) -> None:

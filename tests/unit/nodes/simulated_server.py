@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from es.replication.effects import Answers, Committed
-from es.replication.instant import Instant
+from es.replication.effects import Committed, SendAnswers
+from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.cluster import Cluster, SimulatedNode
+from es.testing.cluster import SimulatedCluster, SimulatedNode
 from es.testing.faults import CALM
 from es.testing.faulty_cluster import FaultyCluster
 from ops.lab.sim.small_rooms import machine
@@ -19,7 +19,7 @@ class Quiet:
 
     commands = 0
 
-    def start(self, cluster: Cluster) -> None:
+    def start(self, cluster: SimulatedCluster) -> None:
         """Nothing begins."""
 
     def stop(self) -> None:
@@ -31,7 +31,7 @@ class Quiet:
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         raise AssertionError("nobody asked")
 
-    def check(self, cluster: Cluster) -> None:
+    def check(self, cluster: SimulatedCluster) -> None:
         """It was told nothing."""
 
 
@@ -40,14 +40,14 @@ class SimulatedServers:
 
     def __init__(self) -> None:
         self.cluster = FaultyCluster(1, lambda: (machine(),), Quiet(), Timing(), CALM)
-        self.answers: list[Answers] = []
+        self.answers: list[SendAnswers] = []
         self.committed: list[Committed] = []
         self.cluster.on_answers = self._on_answers
         self.cluster.on_committed = self._on_committed
         self.cluster.run_for(2_000_000)
         assert self.cluster.in_sync() and self.replica("a").active
 
-    def _on_answers(self, node: SimulatedNode, effect: Answers) -> None:
+    def _on_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         self.answers.append(effect)
 
     def _on_committed(self, node: SimulatedNode, effect: Committed) -> None:
@@ -55,7 +55,7 @@ class SimulatedServers:
             self.committed.append(effect)
 
     @property
-    def now(self) -> Instant:
+    def now(self) -> ClockReading:
         return self.cluster.clock("a")
 
     def replica(self, name: str) -> Replica:

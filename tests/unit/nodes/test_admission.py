@@ -6,7 +6,7 @@ from collections import Counter, deque
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import Limits
 from nodes.transport import admission
 from nodes.transport.admission import (
@@ -58,13 +58,13 @@ class Turns:
     def turn(self, room: int = PLENTY) -> Counter[str]:
         """Whose requests were carried out."""
         before = len(self.order)
-        self.queues.take_turn(room, Instant(self.now_us, self.now_us))
+        self.queues.take_turn(room, ClockReading(self.now_us, self.now_us))
         return Counter(self.order[before:])
 
-    def _is_void(self, message: Message, now: Instant) -> bool:
+    def _is_void(self, message: Message, now: ClockReading) -> bool:
         return message.sender == self.revoked
 
-    def _carry_out(self, message: Message, requests_max: int, now: Instant) -> CarriedOut:
+    def _carry_out(self, message: Message, requests_max: int, now: ClockReading) -> CarriedOut:
         if message.sender == self.stuck:
             return CarriedOut(0, is_finished=False)
         done = min(requests_max, message.left)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.loop import Loop
 from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, Process
 from nodes.rooms.server.jobs import DECODED, READY, pack, unpack
@@ -43,7 +43,7 @@ class Pool:
     def deadline(self) -> int:
         return self.loop.clock().boot_us
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """Nothing but what the broker does."""
 
     def give(self, *payloads: bytes) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret
@@ -63,7 +63,7 @@ class Caller:
     def deadline(self) -> int:
         return 0
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self.again += self.calls.tick(now)
 
     def turn_until(self, fact: Callable[[], object]) -> None:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from es.log.base import EMPTY, Head
+from es.log.base import EMPTY, LogHead
 from nodes.replication.checkpoints.schedule import DELAY_US, INTERVAL_US, SPACING_EVENTS, CheckpointSchedule, Due
 
 DURABLE = 1 << 40
 
 
-def head(seq: int, epoch: int = 1) -> Head:
-    return Head(seq, epoch, seq.to_bytes(32, "big"), seq)
+def head(seq: int, epoch: int = 1) -> LogHead:
+    return LogHead(seq, epoch, seq.to_bytes(32, "big"), seq)
 
 
 def signed_up_to(seq: int) -> CheckpointSchedule:

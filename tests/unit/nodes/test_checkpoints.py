@@ -9,12 +9,12 @@ import pytest
 
 from es.codec import Batch
 from es.errors import LogContradicted
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.checkpoint import SignedCheckpoint, checkpoint_at, decode, encode, sign
 from es.log.memory import MemoryLog
-from es.replication.effects import WITNESS, Tell
-from es.replication.instant import Instant
+from es.replication.effects import WITNESS, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Member
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals
@@ -46,8 +46,8 @@ class Node:
 
     def __init__(self, config: ClusterConfig, name: str, batches: Sequence[Batch] = ()) -> None:
         self.config, self.name = config, name
-        self.log = MemoryLog(Identity(CLUSTER, name, f"{name}1"))
-        self.log.write(Write(batches))
+        self.log = MemoryLog(NodeIdentity(CLUSTER, name, f"{name}1"))
+        self.log.write(LogWrite(batches))
         self.now_us = 0
         self.start()
 
@@ -55,22 +55,22 @@ class Node:
         keys = SigningKeys(self.config.keys, self.name)
         self.checkpoints = Checkpoints(self.config, self.config.server(self.name), self.log, keys)
 
-    def commit(self, batches: Sequence[Batch]) -> list[Tell]:
+    def commit(self, batches: Sequence[Batch]) -> list[SendMessage]:
         """What it says once these are committed and all that is due for them is done."""
-        self.log.write(Write(batches))
+        self.log.write(LogWrite(batches))
         self.checkpoints.on_committed(batches, self.now)
         return self.later(2 * SAY_US)
 
-    def later(self, us: int) -> list[Tell]:
+    def later(self, us: int) -> list[SendMessage]:
         self.now_us += us
         return self.checkpoints.on_turn(self.now, self.log.head().seq)
 
-    def hear(self, signed: SignedCheckpoint) -> list[Tell]:
+    def hear(self, signed: SignedCheckpoint) -> list[SendMessage]:
         return self.checkpoints.on_message(Checkpointed(CLUSTER, encode(signed)), self.now)
 
     @property
-    def now(self) -> Instant:
-        return Instant(self.now_us, 0)
+    def now(self) -> ClockReading:
+        return ClockReading(self.now_us, 0)
 
     def signs(self, batch: Batch, **other: str | int) -> SignedCheckpoint:
         """What this server's key signs about a batch, whether or not its log has it."""
@@ -93,7 +93,7 @@ def node(config: ClusterConfig) -> Callable[..., Node]:
 Make = Callable[..., Node]
 
 
-def told(said: Sequence[Tell], to: str) -> list[SignedCheckpoint]:
+def told(said: Sequence[SendMessage], to: str) -> list[SignedCheckpoint]:
     return [decode(tell.message.signed) for tell in said if tell.node == to and isinstance(tell.message, Checkpointed)]
 
 
@@ -134,7 +134,7 @@ def test_a_clean_stop_signs_the_rest(node: Make) -> None:
     first, second = chain(2)
     a = node("a")
     a.commit([first])
-    a.log.write(Write([second]))
+    a.log.write(LogWrite([second]))
     a.checkpoints.on_committed([second], a.now)
     assert told(a.checkpoints.last(a.now, second.last_seq), "b") == [a.signs(second)]
     assert a.checkpoints.last(a.now, second.last_seq) == []
@@ -144,7 +144,7 @@ def test_what_a_killed_server_had_committed_and_not_signed_is_signed_at_the_next
     first, second = chain(2)
     a = node("a")
     a.commit([first])
-    a.log.write(Write([second], commit_seq=second.last_seq))
+    a.log.write(LogWrite([second], commit_seq=second.last_seq))
     a.start()
     assert told(a.later(SAY_US), "b") == [a.signs(second)]
 
@@ -163,7 +163,7 @@ def test_what_is_kept_of_another_is_given_back(node: Make, config: ClusterConfig
 
 def test_the_witness_tells_a_server_on_a_new_connection_how_far_it_was(node: Make, config: ClusterConfig) -> None:
     (batch,) = chain(1)
-    a, witness, now = node("a"), WitnessCheckpoints(config, lambda: 1), Instant(0, 0)
+    a, witness, now = node("a"), WitnessCheckpoints(config, lambda: 1), ClockReading(0, 0)
     signed = Checkpointed(CLUSTER, encode(a.signs(batch)))
     heartbeat = Heartbeat(CLUSTER, 1, Member("a", "a1"))
     assert witness.on_message(b"first", heartbeat, now) == []
@@ -289,7 +289,7 @@ def test_a_server_keeps_nothing_that_is_far_beyond_its_own_log(node: Make) -> No
 
 def test_a_witness_keeps_nothing_of_an_epoch_that_it_has_not_begun(node: Make, config: ClusterConfig) -> None:
     (batch,) = chain(1)
-    a, witness, now = node("a"), WitnessCheckpoints(config, lambda: batch.epoch), Instant(0, 0)
+    a, witness, now = node("a"), WitnessCheckpoints(config, lambda: batch.epoch), ClockReading(0, 0)
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.signs(batch, epoch=batch.epoch + 1))), now)
     assert witness.keeper.ignored[IMPLAUSIBLE] == 1
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.signs(batch))), now)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from es.errors import LogInUse, WrongCluster
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import PROPOSED, REGISTER
@@ -55,7 +55,7 @@ class Stopped:
 
     def _record(self, server: str, name: str, register: Register) -> None:
         log = LmdbLog.open(self.config.server(server).data)
-        log.write(Write(records=((name, register.pack()),)))
+        log.write(LogWrite(records=((name, register.pack()),)))
         log.close()
 
     def lose(self, server: str) -> Path:

@@ -12,7 +12,7 @@ import pytest
 import zmq
 from structlog.testing import capture_logs
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
@@ -45,7 +45,7 @@ class Idle:
     def deadline(self) -> int:
         return self._authenticator.deadline()
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self.must_reopen |= self._authenticator.tick(now)
 
 
@@ -85,7 +85,7 @@ class House:
         save_secret(self.keys, keys)
         save_allowed(self.keys, keys.public)
 
-    def _on_ready(self, now: Instant) -> None:
+    def _on_ready(self, now: ClockReading) -> None:
         self.received += self.door.messages()
 
     def call(self, own: Principal) -> Socket:
@@ -488,10 +488,10 @@ def test_a_door_that_rests_is_read_again_when_its_time_has_come(house: House) ->
     peer.send_multipart((b"", b"second"))
     while not house.door.socket.poll(1, zmq.POLLIN):
         house.loop.turn(house.idle)
-    house.door.tick(Instant(SOON_US, 0))
+    house.door.tick(ClockReading(SOON_US, 0))
     house.loop.turn(house.idle)
     assert len(house.received) == 1, "it still rests"
-    house.door.tick(Instant(2 * SOON_US, 0))
+    house.door.tick(ClockReading(2 * SOON_US, 0))
     house.turn_until(lambda: len(house.received) == 2)
     assert house.door.deadline() is None
     house.door.rest(3 * SOON_US)  # and is closed at rest

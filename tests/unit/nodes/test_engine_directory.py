@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
@@ -25,7 +25,7 @@ def test_such_a_log_is_opened_with_its_engine_only_and_there_is_no_register(tmp_
     open_log(without, own).close()
     with closing(LmdbLog.open(own.data)) as log:
         me = Member("a", log.identity.incarnation)
-        log.write(Write(records=((REGISTER, Register("c", 2, me, (me, ENGINE), 0).pack()),)))
+        log.write(LogWrite(records=((REGISTER, Register("c", 2, me, (me, ENGINE), 0).pack()),)))
     open_log(config, own).close()
     with pytest.raises(ConfigError, match="engine: is missing"):
         open_log(without, own)

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.replication.beats import Beat
 from nodes.rooms import wire
 from nodes.rooms.faculty import past
@@ -54,8 +54,8 @@ class Faculty:
         self.ms = 0
 
     @property
-    def now(self) -> Instant:
-        return Instant(self.ms * MS, 0)
+    def now(self) -> ClockReading:
+        return ClockReading(self.ms * MS, 0)
 
     def follows(self) -> str | None:
         return self.core.follows

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_registry import ProgramRegistry
@@ -34,7 +34,7 @@ def test_every_label_value_is_there_from_the_start_and_histograms_add_up() -> No
     assert value("aulario_inflight") == value("aulario_server_changes_total") == 0
 
     core.refusals["LIMIT_REACHED"] += 3
-    core.on_request("r1", ProgramRequest("Sistemas", 7, 2, None, None), Instant(0, 0))
+    core.on_request("r1", ProgramRequest("Sistemas", 7, 2, None, None), ClockReading(0, 0))
     assert value("aulario_refusals_total", code="LIMIT_REACHED") == 3
     assert value("aulario_bound_used_ratio", bound="programs") == 0.001
 

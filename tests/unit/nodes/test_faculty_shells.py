@@ -14,7 +14,7 @@ from threading import Thread
 import pytest
 import zmq
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.process.loop import Loop, drain
 from nodes.replication.beats import Beat, encode_node_beat
@@ -205,7 +205,7 @@ def test_a_faculty_that_nobody_asks_sleeps_and_yet_asks_the_new_server_first(
 ) -> None:
     turns, act = Counter[str](), stage.shell.on_turn
 
-    def on_turn(now: Instant) -> None:
+    def on_turn(now: ClockReading) -> None:
         turns["all"] += 1
         act(now)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from prometheus_client import CollectorRegistry
 
-from es.codec import Batch, Stamp
+from es.codec import Batch, BatchStamp
 from nodes.rooms import wire
 from nodes.rooms.server.frontend_core import OtherName
 from nodes.rooms.server.metrics import PATTERNS, TERMS_SHOWN_MAX, ServerMetrics
@@ -219,7 +219,7 @@ def test_the_receipt_of_a_repetition_is_had_without_decoding_what_is_around_it(
     log = door.servers.replica("a").node.chain.log
     asked: list[int] = []
     stamp_at = log.stamp_at
-    def look(seq: int) -> Stamp | None:
+    def look(seq: int) -> BatchStamp | None:
         asked.append(seq)
         return stamp_at(seq)
 

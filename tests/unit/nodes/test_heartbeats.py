@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.replication.beats import Beat, decode_node_beat
 from nodes.replication.heartbeats import ALIVE_US, Heartbeats
 from projections.rooms.commands import RaiseAlert
@@ -24,8 +24,8 @@ def heartbeats(servers: SimulatedServers, name: str, *, is_central: bool = True)
     return Heartbeats(name, ENDPOINT, servers.replica(name), INTERVAL_US, is_central=is_central)
 
 
-def later(now: Instant, us: int) -> Instant:
-    return Instant(now.boot_us + us, now.wall_us + us)
+def later(now: ClockReading, us: int) -> ClockReading:
+    return ClockReading(now.boot_us + us, now.wall_us + us)
 
 
 def test_the_active_server_says_that_it_leads(servers: SimulatedServers) -> None:
@@ -58,7 +58,7 @@ def test_a_beat_leaves_every_interval_and_the_older_one_every_second(servers: Si
 
 
 def test_a_server_that_does_not_lead_beats_less_often(servers: SimulatedServers) -> None:
-    replica, now = servers.replica("b"), Instant(0, 0)
+    replica, now = servers.replica("b"), ClockReading(0, 0)
     beats = Heartbeats("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
     assert [len(beats.due(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
 

@@ -12,8 +12,8 @@ from es.codec import BatchBuilder
 from es.replication import events
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged
-from es.replication.instant import Instant
-from es.replication.leading import Flight
+from es.replication.instant import ClockReading
+from es.replication.leading import InFlightBatch
 from es.replication.transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, Histogram
 from nodes.replication.metrics import KernelMetrics
@@ -30,7 +30,7 @@ class Shown:
     """The metrics of one simulated server, as a scrape reads them."""
 
     def __init__(self, servers: SimulatedServers, node: str, directory: Path) -> None:
-        self.metrics = KernelMetrics(node, servers.replica(node), lambda: 4_096, directory, Instant(0, 7_000_000))
+        self.metrics = KernelMetrics(node, servers.replica(node), lambda: 4_096, directory, ClockReading(0, 7_000_000))
         self._node = node
         self._registry = CollectorRegistry()
         self._registry.register(self.metrics)
@@ -77,14 +77,14 @@ def test_how_long_the_oldest_batch_has_waited_is_told_of_a_primary(servers: Simu
     assert (replica.uncommitted_us(servers.now), servers.replica("b").uncommitted_us(servers.now)) == (0, 0)
     batch = replica.node.chain.batch_at(1)
     assert batch is not None
-    replica.leading.flights.append(Flight(batch, 1_000, []))
-    assert replica.uncommitted_us(Instant(3_001_000, 0)) == 3_000_000
+    replica.leading.flights.append(InFlightBatch(batch, 1_000, []))
+    assert replica.uncommitted_us(ClockReading(3_001_000, 0)) == 3_000_000
 
 
 def test_a_backup_lags_from_when_it_last_had_everything(servers: SimulatedServers, tmp_path: Path) -> None:
     replica = servers.replica("b")
     assert replica.following is not None
-    now = Instant(replica.following.level_us + 3_000_000, 0)
+    now = ClockReading(replica.following.level_us + 3_000_000, 0)
     assert replica.following.level_us > servers.now.boot_us - 3 * replica.node.timing.beacon_us, "every beacon tells"
     assert (replica.lag_events, replica.lag_us(now)) == (0, 0)
     replica.following.primary_head_seq += 5
@@ -99,7 +99,7 @@ def test_a_batch_that_somebody_waits_for_is_timed(servers: SimulatedServers, tmp
     servers.run(lambda: servers.replica("a").submit("waiter", machine.NAME, SOL, servers.now))
     for answers in servers.answers:
         assert 0 <= servers.now.boot_us - answers.sealed_us <= 100_000, "in the tenth of a second that was run"
-        shown.metrics.on_answers(answers, Instant(answers.sealed_us + 1_200, 0))
+        shown.metrics.on_answers(answers, ClockReading(answers.sealed_us + 1_200, 0))
     assert shown.value("rsm_commit_seconds_sum") == 0.0012
     assert shown.value("rsm_commit_seconds_bucket", le="0.001") == 0
     assert shown.value("rsm_commit_seconds_bucket", le="0.0015") == 1
@@ -117,7 +117,7 @@ def test_a_failover_is_timed_by_phase_from_what_the_replica_knows(servers: Simul
     promotion = servers.replica("b").promotion
     assert promotion.cause == "failover"
     assert promotion.silence_us >= servers.replica("b").node.timing.grace_us
-    shown.metrics.on_role(SERVES, Instant(promotion.began_us + 30_000, 90_000_000))
+    shown.metrics.on_role(SERVES, ClockReading(promotion.began_us + 30_000, 90_000_000))
     assert shown.value("rsm_failovers_total", kind="failover") == 1
     assert shown.value("rsm_failover_seconds_sum", phase="detect") == promotion.silence_us / 1e6
     assert shown.value("rsm_failover_seconds_sum", phase="promote") == 0.03
@@ -129,7 +129,7 @@ def test_a_failover_is_timed_by_phase_from_what_the_replica_knows(servers: Simul
     requested_us = promotion.began_us + 44_000_000  # the idle time before the request does not count
     answers = replace(servers.answers[-1], sealed_us=requested_us)
     for _ in range(2):
-        shown.metrics.on_answers(answers, Instant(requested_us + 45_000, 0))
+        shown.metrics.on_answers(answers, ClockReading(requested_us + 45_000, 0))
     assert shown.value("rsm_failover_seconds_sum", phase="first_reply") == 0.045
     assert shown.value("rsm_failover_seconds_count", phase="first_reply") == 1, "once a failover"
 
@@ -172,24 +172,24 @@ def test_recent_failovers_are_bounded_in_number_and_age(servers: SimulatedServer
         builder.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a",), cause, 500, 250)))
         recent.on_committed([builder.seal()] * 2, servers.now)
     assert failovers_of(recent) == dict.fromkeys(range(2, FAILOVERS_MAX + 2), 0.75)
-    recent.expire(Instant(0, EXPORTED_FOR_US + FAILOVERS_MAX))
+    recent.expire(ClockReading(0, EXPORTED_FOR_US + FAILOVERS_MAX))
     assert list(failovers_of(recent)) == [FAILOVERS_MAX + 1]
 
 
 def test_replaying_ends_when_the_state_stands_at_the_commit_point(servers: SimulatedServers, tmp_path: Path) -> None:
     shown, replica = Shown(servers, "a", tmp_path), servers.replica("a")
     replica.node.fed_seq -= 1
-    shown.metrics.on_turn(Instant(replica.started_us + 1_000_000, 0))
+    shown.metrics.on_turn(ClockReading(replica.started_us + 1_000_000, 0))
     replica.node.fed_seq += 1
-    shown.metrics.on_turn(Instant(replica.started_us + 2_000_000, 0))
-    shown.metrics.on_turn(Instant(replica.started_us + 3_000_000, 0))
+    shown.metrics.on_turn(ClockReading(replica.started_us + 2_000_000, 0))
+    shown.metrics.on_turn(ClockReading(replica.started_us + 3_000_000, 0))
     assert shown["rsm_replay_seconds"] == 2
 
 
 def test_a_start_is_no_failover(servers: SimulatedServers, tmp_path: Path) -> None:
     shown = Shown(servers, "a", tmp_path)
     assert servers.replica("a").promotion.cause == "start"
-    shown.metrics.on_role(SERVES, Instant(servers.replica("a").promotion.began_us + 30_000, 0))
+    shown.metrics.on_role(SERVES, ClockReading(servers.replica("a").promotion.began_us + 30_000, 0))
     assert shown.value("rsm_failovers_total", kind="failover") == 0
     assert shown.value("rsm_failover_seconds_count", phase="promote") == 0
 

@@ -10,8 +10,8 @@ import pytest
 import zmq
 
 from es.codec import GENESIS_HASH
-from es.replication.effects import Emit, Tell
-from es.replication.instant import Instant
+from es.replication.effects import EmitBeacon, SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import Ack, Beacon, Member, Message, Mismatch, Register, pack
 from nodes.config.cluster import one_host
 from nodes.keys import principals
@@ -33,7 +33,7 @@ class Heard:
     def __init__(self) -> None:
         self.at: list[tuple[Message, int]] = []
 
-    def __call__(self, message: Message, sender: str, now: Instant) -> None:
+    def __call__(self, message: Message, sender: str, now: ClockReading) -> None:
         self.at.append((message, now.boot_us))
 
 
@@ -43,7 +43,7 @@ class Idle:
     def deadline(self) -> int | None:
         return None
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         """It has nothing to say."""
 
 
@@ -57,7 +57,7 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
 ) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
     context, heard = sockets.context(), Heard()
-    loop = Loop(clock=lambda: Instant(next(readings), 0))
+    loop = Loop(clock=lambda: ClockReading(next(readings), 0))
     authenticator = Authenticator(OPEN, loop, context, NODES_ALONE)
     links = {name: Links(config, config.server(name), loop, context, authenticator, heard) for name in "ab"}
     drained_at: list[int] = []
@@ -70,7 +70,7 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
     sent_us = 0
     while not heard.at:
         sent_us += 1
-        links["a"].emit(Emit(Beacon(REGISTER, 0, GENESIS_HASH, 0, 0, sent_us)))
+        links["a"].emit(EmitBeacon(Beacon(REGISTER, 0, GENESIS_HASH, 0, 0, sent_us)))
         loop.turn(Idle())
     assert isinstance(heard.at[0][0], Beacon)
     assert heard.at[0][1] > drained_at[-1]
@@ -93,7 +93,7 @@ def test_a_follower_of_another_cluster_is_told_nothing(tmp_path: Path) -> None:
         while len(heard.at) == before:
             loop.turn(Idle())
         gone = links.ignored["peer gone"]
-        links.tell(Tell("b", Mismatch("c", 1, GENESIS_HASH, 1, GENESIS_HASH)))
+        links.tell(SendMessage("b", Mismatch("c", 1, GENESIS_HASH, 1, GENESIS_HASH)))
         return links.ignored["peer gone"] == gone
 
     assert not is_told_after("another")

@@ -15,7 +15,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from es.errors import LogWriteFailed
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.keys import principals
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.transport import sockets
@@ -28,14 +28,14 @@ ROOT = Path(__file__).parents[3]
 class Turns:
     """A participant that does what it is told at the end of each turn."""
 
-    def __init__(self, on_turn: Callable[[Instant], None], deadline_us: int | None = None) -> None:
+    def __init__(self, on_turn: Callable[[ClockReading], None], deadline_us: int | None = None) -> None:
         self._on_turn = on_turn
         self._deadline_us = deadline_us
 
     def deadline(self) -> int | None:
         return self._deadline_us
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self._on_turn(now)
 
 
@@ -63,7 +63,7 @@ def test_a_ready_source_is_delivered_before_the_turn_ends() -> None:
 
 def test_a_deadline_ends_the_wait_and_is_reached() -> None:
     loop = Loop()
-    turns: list[Instant] = []
+    turns: list[ClockReading] = []
     due_us = read_clock().boot_us + 3_000
     while not turns or turns[-1].boot_us < due_us:
         loop.turn(Turns(turns.append, due_us))
@@ -112,7 +112,7 @@ def test_stop_from_another_thread_ends_the_wait() -> None:
 def test_what_a_callback_raises_ends_the_run(error: Exception, is_unexpected: bool) -> None:
     """What says by itself why it ends the process is not logged as unexpected besides."""
 
-    def fail(now: Instant) -> None:
+    def fail(now: ClockReading) -> None:
         raise error
 
     loop = Loop()
@@ -169,7 +169,7 @@ def _fill(descriptor: int) -> None:
 
 def test_every_source_of_a_turn_gets_a_reading_of_its_own() -> None:
     readings = iter(range(100))
-    loop, seen = Loop(clock=lambda: Instant(next(readings), 0)), []
+    loop, seen = Loop(clock=lambda: ClockReading(next(readings), 0)), []
     pipes = [os.pipe() for _ in range(3)]
     for read, write in pipes:
         loop.register(read, lambda now: seen.append(now.boot_us))

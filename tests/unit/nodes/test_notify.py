@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process import notify as notify_module
 from nodes.process.notify import Watchdog, notify
 
@@ -33,7 +33,7 @@ def test_a_process_that_turns_says_so_twice_in_each_interval(
     monkeypatch.setattr(notify_module, "WATCHDOG_US", 30_000_000)
     watchdog = Watchdog()
     for second in range(1, 32):
-        watchdog.on_turn(Instant(second * 1_000_000, 0))
+        watchdog.on_turn(ClockReading(second * 1_000_000, 0))
     systemd.setblocking(False)
     assert [systemd.recv(100) for _ in range(3)] == [b"WATCHDOG=1"] * 3
     with pytest.raises(BlockingIOError):

@@ -8,7 +8,7 @@ from itertools import count
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.config.cluster import Limits
 from nodes.replication.beats import Beat
 from nodes.rooms import wire
@@ -28,7 +28,7 @@ from nodes.transport.admission import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 from nodes.transport.encoding import Encoding
 
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555"}
-NOW = Instant(0, 0)
+NOW = ClockReading(0, 0)
 GENEROUS = Limits(in_flight_max=IN_FLIGHT_MAX)
 
 
@@ -68,7 +68,7 @@ class Programs:
 
     def wait(self) -> None:
         """Longer than anybody waits."""
-        self.now = Instant(self.now.boot_us + WAIT_US_MAX + 1, 0)
+        self.now = ClockReading(self.now.boot_us + WAIT_US_MAX + 1, 0)
         self.turns()
 
     def carry_out(self, effects: list[Effect]) -> None:
@@ -126,12 +126,12 @@ def test_who_was_answered_has_room_again() -> None:
 
 
 def test_while_no_server_is_followed_nobody_waits_in_a_row(programs: Programs) -> None:
-    programs.now = Instant(10**6 - 1, 0)
+    programs.now = ClockReading(10**6 - 1, 0)
     for number in range(UNDER_WAY_MAX["async"] * 2):
         programs.ask("a", f"t{number}")
     programs.turns()
     assert programs.core.in_flight == UNDER_WAY_MAX["async"]
-    programs.now = Instant(10**6 + 1, 0)
+    programs.now = ClockReading(10**6 + 1, 0)
     programs.carry_out(programs.core.tick(programs.now))
     assert programs.core.follows is None
     programs.turns()

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from structlog.testing import capture_logs
 
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import one_host
 from nodes.process.logs import READING
@@ -22,8 +22,8 @@ def test_a_server_says_how_far_it_has_read(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setattr("es.log.verify.HEARD_EVERY_MS", 10)
     config = one_host(tmp_path, cluster_id="campus", faculties=0)
     own = config.server("a")
-    log = LmdbLog.create(own.data, Identity(config.cluster_id, own.name, "a1"))
-    log.write(Write(chain(BATCHES, events=1)))
+    log = LmdbLog.create(own.data, NodeIdentity(config.cluster_id, own.name, "a1"))
+    log.write(LogWrite(chain(BATCHES, events=1)))
     log.close()
     with capture_logs() as lines:
         open_log(config, own).close()

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from nodes.process.logs import add_log_node
 from nodes.process.loop import Loop, read_clock
 from nodes.process.shared_loop import LoopPart, SharedLoopParticipant
@@ -19,7 +19,7 @@ class Member:
     def __init__(self, loop: Loop, name: str) -> None:
         self.part = LoopPart(loop, name)
         self.due_us: int | None = None
-        self.turns: list[Instant] = []
+        self.turns: list[ClockReading] = []
         self.names: list[str] = []
         self.read, self.write = os.pipe()
         self.part.register(self.read, lambda now: os.read(self.read, 10))
@@ -27,7 +27,7 @@ class Member:
     def deadline(self) -> int | None:
         return self.due_us
 
-    def on_turn(self, now: Instant) -> None:
+    def on_turn(self, now: ClockReading) -> None:
         self.turns.append(now)
         self.names.append(add_log_node(None, "info", {})["node"])
 

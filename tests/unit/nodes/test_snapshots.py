@@ -14,13 +14,13 @@ from typing import Any
 
 import pytest
 
-from es.codec import Entry, encode_batch
-from es.log.base import EMPTY, Identity, Write
+from es.codec import LogEntry, encode_batch
+from es.log.base import EMPTY, LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable, catch_up
 from es.replication.fold import Fold
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.testing.ledger import Ledger
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals
@@ -47,13 +47,13 @@ class OtherLedger(Ledger):
 
 def write_log(path: Path, amount: int = 1) -> None:
     """A log of credits, one a batch. The last one is not committed."""
-    with closing(LmdbLog.create(path, Identity("campus", "a", "1"))) as log:
+    with closing(LmdbLog.create(path, NodeIdentity("campus", "a", "1"))) as log:
         head, batches = EMPTY, []
         for number in range(CREDITS):
-            entry = Entry(0, Ledger.name, "Credited", 1, "client", f"credit {number}", (amount,))
+            entry = LogEntry(0, Ledger.name, "Credited", 1, "client", f"credit {number}", (amount,))
             batches.append(encode_batch(1, head.seq + 1, head.hash, number, [entry]))
             head = head_of(batches[-1])
-        log.write(Write(batches, commit_seq=CREDITS - 1))
+        log.write(LogWrite(batches, commit_seq=CREDITS - 1))
 
 
 @pytest.fixture
@@ -86,17 +86,17 @@ def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
 
 def test_snapshots_are_written_by_a_process_once_there_is_enough_new(config: ClusterConfig, log: LmdbLog) -> None:
     snapshots = snapshots_of(config)
-    snapshots.on_turn(Instant(1, 1), EVENTS - 1)
+    snapshots.on_turn(ClockReading(1, 1), EVENTS - 1)
     assert snapshots._process is None
-    snapshots.on_turn(Instant(2, 2), EVENTS)
+    snapshots.on_turn(ClockReading(2, 2), EVENTS)
     assert snapshots._process is not None
     assert snapshots._process.wait() == 0
     state = snapshots.state(log)
     assert (state.seq, state.machines["ledger"].to_plain()[0]) == (CREDITS - 1, CREDITS - 1)
-    snapshots.on_turn(Instant(1_000, 1_000), 3 * EVENTS)
-    snapshots.on_turn(Instant(2_000, 2_000), 3 * EVENTS)
+    snapshots.on_turn(ClockReading(1_000, 1_000), 3 * EVENTS)
+    snapshots.on_turn(ClockReading(2_000, 2_000), 3 * EVENTS)
     assert snapshots._process is None, "the pause is longer than the writing"
-    snapshots.on_turn(Instant(20_000, 20_000), 3 * EVENTS)
+    snapshots.on_turn(ClockReading(20_000, 20_000), 3 * EVENTS)
     process = snapshots._process
     assert process is not None
     snapshots.close()
@@ -108,7 +108,7 @@ def test_a_server_with_a_new_key_has_snapshots_written_at_once(config: ClusterCo
     snapshots = Snapshots(config, config.server("a"), APPLICATION, keys)
     rotate_keys(config.keys, principals.server("a"), keep_old=False)
     assert keys.refresh()
-    snapshots.on_turn(Instant(1, 1), CREDITS)
+    snapshots.on_turn(ClockReading(1, 1), CREDITS)
     assert snapshots._process is not None
     assert snapshots._process.wait() == 0
     assert snapshots.state(log).seq == CREDITS - 1

@@ -16,7 +16,7 @@ import msgpack
 import pytest
 from structlog.testing import capture_logs
 
-from es.codec import Entry, encode_batch
+from es.codec import LogEntry, encode_batch
 from es.replication.digests import SMALL_LOG_INTERVAL_US
 from es.replication.messages import Batches, Registered, StateDigest
 from es.testing.ledger import Credit, Ledger
@@ -112,7 +112,7 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
         driver.ack()
     else:
         epoch = driver.epoch + 1
-        entry = Entry(0, Ledger.name, "Credited", 1, "client", "other", (1,))
+        entry = LogEntry(0, Ledger.name, "Credited", 1, "client", "other", (1,))
         other = encode_batch(epoch, speculative.seq, committed.hash, committed.ts_us + 1, [entry])
         driver.give(Registered(register(epoch, B, B), 0))
         seq = other.last_seq

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch import free_base_port
 from projections.rooms.catalog import default_catalog
@@ -37,7 +37,7 @@ def first_history(tmp_path_factory: pytest.TempPathFactory) -> Path:
     driver.reserve("t2", 8, 3)
     for name in "ab":
         log = LmdbLog.open(directory / f"server-{name}")
-        log.write(Write(driver.batches, commit_seq=driver.batches[-2].last_seq))
+        log.write(LogWrite(driver.batches, commit_seq=driver.batches[-2].last_seq))
         log.close()
     return directory
 

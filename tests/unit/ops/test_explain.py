@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import Room, default_catalog
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Release
@@ -37,7 +37,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
         if not number:
             driver.allocate("t4", 1, 0, term="2026-1", program_id=3, program="Historia")
     log = LmdbLog.open(directory / "server-a")
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     return directory
 
@@ -100,8 +100,8 @@ def test_a_room_is_described_by_its_current_holders_whatever_its_name_or_term(tm
     driver.do(OpenTerm("summer", "2026-1", listed("A7"), "operator:ana"))
     driver.allocate("t3", 1, 0, term="2026-1", program_id=3, program="Summer")
     driver.do(CloseTerm("2026-1", "operator:ana"))
-    log = LmdbLog.create(tmp_path, Identity("test", "a", "a1"))
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log = LmdbLog.create(tmp_path, NodeIdentity("test", "a", "a1"))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     assert [aulario("explain", room, tmp_path).stdout.partition("\n")[0] for room in ("J1", "J1+J2", "J2", "A7")] == [
         "J1 belongs to Algebra.", "J1+J2 belongs to Algebra.", "J2 is free.", "A7 belongs to Biology.",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from es.testing.checker import Checker, Violation
+from es.testing.checker import InvariantChecker, InvariantViolation
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from ops.lab.sim.faculty_journal import FacultyJournal
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
@@ -21,7 +21,7 @@ UNKNOWN = Res("t1", "UNKNOWN")
 def journal() -> FacultyJournal:
     """A transaction that the servers have confirmed, and two requests under its id."""
     made = FacultyJournal("2025-2")
-    made.checker = Checker()
+    made.checker = InvariantChecker()
     made.requested((3, "t1"), FIRST)
     made.requested((3, "t1"), OTHER)
     assert made.submitted(RESERVE)
@@ -48,21 +48,21 @@ def test_the_result_of_another_request_is_found(
     journal: FacultyJournal, first: tuple[ProgramRequest, Res], then: tuple[ProgramRequest, Res]
 ) -> None:
     journal.told(3, *first)
-    with pytest.raises(Violation, match="A10"):
+    with pytest.raises(InvariantViolation, match="A10"):
         journal.told(3, *then)
 
 
 def test_a_conflict_with_nothing_is_found(journal: FacultyJournal) -> None:
     journal.requested((3, "t2"), FIRST._replace(transaction_id="t2"))
-    with pytest.raises(Violation, match="I5"):
+    with pytest.raises(InvariantViolation, match="I5"):
         journal.told(3, FIRST._replace(transaction_id="t2"), CONFLICT._replace(transaction_id="t2"))
 
 
 def test_what_no_program_asked_is_found(journal: FacultyJournal) -> None:
     assert not journal.submitted(RESERVE._replace(classrooms=2)), "a program contradicts itself"
-    with pytest.raises(Violation, match="matches no program's request"):
+    with pytest.raises(InvariantViolation, match="matches no program's request"):
         journal.submitted(RESERVE._replace(classrooms=3))
-    with pytest.raises(Violation, match="before"):
+    with pytest.raises(InvariantViolation, match="before"):
         journal.submitted(RESERVE._replace(program_id=2))
-    with pytest.raises(Violation, match="not the first answer"):
+    with pytest.raises(InvariantViolation, match="not the first answer"):
         journal.submitted(Answer("t1", 3, False))

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from es.codec import Batch
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.replication.snapshots.files import SnapshotFiles
@@ -49,8 +49,8 @@ def store(config: ClusterConfig, server: str, batches: list[Batch]) -> None:
     """Add committed batches to a server's log."""
     path = next(one.data for one in config.servers if one.name == server)
     is_new = not (path / DATA_FILE).exists()
-    log = LmdbLog.create(path, Identity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
-    log.write(Write(batches, commit_seq=batches[-1].last_seq))
+    log = LmdbLog.create(path, NodeIdentity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
+    log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
     log.close()
 
 

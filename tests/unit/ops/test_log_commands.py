@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from es.codec import Entry, encode_batch
-from es.log.base import EMPTY, Write
+from es.codec import LogEntry, encode_batch
+from es.log.base import EMPTY, LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.replication.datadir import rebuild
 from ops.cluster.directory import config_in_force
@@ -121,9 +121,9 @@ def test_a_truncated_log_ends_every_reader_with_one_sentence_and_4(history: Path
 def test_an_event_of_a_newer_version_ends_every_reader_with_one_sentence(history: Path, command: str) -> None:
     for name in "ab":
         log = LmdbLog.open(history / f"server-{name}")
-        head, entry = log.head(), Entry(0, "rooms", "Reserved", 99, "faculty:1", "t9", ())
+        head, entry = log.head(), LogEntry(0, "rooms", "Reserved", 99, "faculty:1", "t9", ())
         batch = encode_batch(head.epoch, head.seq + 1, head.hash, head.ts_us + 1, [entry])
-        log.write(Write([batch], commit_seq=batch.last_seq))
+        log.write(LogWrite([batch], commit_seq=batch.last_seq))
         log.close()
     where = [history / "server-a"] if command == "log export" else ["--dir", history]
     result = aulario(*command.split(), *where)
@@ -389,15 +389,15 @@ def shorten(directory: Path, keeps_events: bool = False) -> None:
     shutil.rmtree(directory)
     assert aulario("init", "--dir", directory.parent).returncode == 0
     shorter = LmdbLog.open(directory)
-    shorter.write(Write(batches if keeps_events else batches[:last], commit_seq=batches[last - 1].last_seq))
+    shorter.write(LogWrite(batches if keeps_events else batches[:last], commit_seq=batches[last - 1].last_seq))
     shorter.close()
 
 
-def append(directory: Path, *entries: Entry) -> None:
+def append(directory: Path, *entries: LogEntry) -> None:
     log = LmdbLog.open(directory)
     head = log.head()
     batch = encode_batch(head.epoch, head.seq + 1, head.hash, head.ts_us + 1, entries)
-    log.write(Write([batch], commit_seq=batch.last_seq))
+    log.write(LogWrite([batch], commit_seq=batch.last_seq))
     log.close()
 
 

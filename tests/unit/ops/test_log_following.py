@@ -15,7 +15,7 @@ import pytest
 
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent import die_with_parent
@@ -27,14 +27,14 @@ BATCHES = chain(6)
 WIPED = replace(IDENTITY, incarnation="9b01")
 
 
-def make(directory: Path, batches: Sequence[Batch], identity: Identity = IDENTITY) -> None:
+def make(directory: Path, batches: Sequence[Batch], identity: NodeIdentity = IDENTITY) -> None:
     LmdbLog.create(directory, identity).close()
     add(directory, batches)
 
 
 def add(directory: Path, batches: Sequence[Batch], commit_seq: int | None = None) -> None:
     with closing(LmdbLog.open(directory)) as log:
-        log.write(Write(batches, commit_seq=batches[-1].last_seq if commit_seq is None and batches else commit_seq))
+        log.write(LogWrite(batches, commit_seq=batches[-1].last_seq if commit_seq is None and batches else commit_seq))
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +57,7 @@ class Follower:
         self.log = FollowedLog(directory, self.told.append, lambda: self.now_s)
         assert self.news() == BATCHES[:3]
 
-    def make(self, batches: Sequence[Batch], identity: Identity = WIPED) -> None:
+    def make(self, batches: Sequence[Batch], identity: NodeIdentity = WIPED) -> None:
         self._servers.submit(make, self.directory, batches, identity).result()
 
     def add(self, batches: Sequence[Batch], commit_seq: int | None = None) -> None:
@@ -70,7 +70,7 @@ class Follower:
         """What comes as it looks twice: once to see that a log is another one, once to read it."""
         return self.news() + self.news()
 
-    def replace(self, batches: list[Batch], identity: Identity = WIPED) -> None:
+    def replace(self, batches: list[Batch], identity: NodeIdentity = WIPED) -> None:
         """As who moves the directory of a server away has it filled again."""
         self.take_away()
         self.make(batches, identity)
@@ -141,7 +141,7 @@ def test_a_log_is_replaced_again_and_again(follower: Follower) -> None:
 @pytest.mark.parametrize(
     "other", [replace(WIPED, cluster_id="another"), replace(WIPED, node="b")], ids=["cluster", "server"]
 )
-def test_the_log_of_another_cluster_or_server_is_not_gone_on_with(follower: Follower, other: Identity) -> None:
+def test_the_log_of_another_cluster_or_server_is_not_gone_on_with(follower: Follower, other: NodeIdentity) -> None:
     follower.replace(BATCHES, other)
     with pytest.raises(WrongCluster, match=f"was replaced by that of server '{other.node}' of cluster"):
         follower.soon()

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from es.codec import Batch
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.chain import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent import die_with_parent
@@ -67,7 +67,7 @@ def test_a_log_that_is_replaced_is_followed_on(history: Path) -> None:
         own.rename(history / "old-a")
         assert aulario("init", "--dir", history).returncode == 0
         with opened(history / "old-a") as old, closing(LmdbLog.open(own)) as new:
-            new.write(Write(list(old.batches()), commit_seq=old.head().seq))
+            new.write(LogWrite(list(old.batches()), commit_seq=old.head().seq))
         following = process.stdout.readline()
         process.send_signal(signal.SIGINT)
         code, out, told = ended(process)
@@ -171,6 +171,6 @@ def test_a_reader_that_is_killed_is_no_damage(history: Path) -> None:
 def test_what_all_hold_ends_where_one_ends_or_differs(tmp_path: Path, others: Sequence[Batch], held: int) -> None:
     for name, batches in (("a", chain(4)), ("b", others)):
         with closing(LmdbLog.create(tmp_path / name, replace(IDENTITY, node=name))) as log:
-            log.write(Write(batches, commit_seq=min(3, 3 * len(batches))))
+            log.write(LogWrite(batches, commit_seq=min(3, 3 * len(batches))))
     assert held_by_all([tmp_path / "a", tmp_path / "b"]) == held
     assert held_by_all([tmp_path / "b", tmp_path / "a"]) == held

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from es.codec import Batch
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
 from es.log.lmdb_log import LmdbLog
@@ -58,7 +58,7 @@ def store(data: Path, batches: Sequence[Batch]) -> None:
         (data / file).unlink(missing_ok=True)
     log = LmdbLog.create(data, owner)
     if batches:
-        log.write(Write(batches, commit_seq=batches[-1].last_seq))
+        log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
     log.close()
 
 
@@ -195,8 +195,8 @@ def test_a_checkpoint_of_a_server_of_the_cluster_that_is_configured_convicts_the
     keep(history / "witness", signed(history, batches_of(history / "server-a")[-1]))
     for file in ("data.mdb", "last_write", "lock.mdb"):
         (history / "server-a" / file).unlink()
-    log = LmdbLog.create(history / "server-a", Identity("another", "a", "7f3e"))
-    log.write(Write(chain(9), commit_seq=1))
+    log = LmdbLog.create(history / "server-a", NodeIdentity("another", "a", "7f3e"))
+    log.write(LogWrite(chain(9), commit_seq=1))
     log.close()
     code, told = verify(history)
     assert (code, "but the log belongs to cluster 'another'" in told["findings"][0]) == (4, True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import default_catalog
 from projections.rooms.fit import Fit
@@ -28,7 +28,7 @@ def test_each_program_is_listed_with_what_it_asked_for_and_what_it_has(tmp_path:
         driver.allocate(f"{day}1", 1, 0, program_id=2, program="SISTEMAS", fit=hours)
     driver.allocate("WE1", 1, 0, faculty_id=2, faculty="Artes", fit=Fit(hours=hours_of(["WE 08:00-10:00"])))
     log = LmdbLog.open(tmp_path / "server-a")
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     listed = ("program", "list", tmp_path / "server-a", "--dir", tmp_path, "--term", "2025-2", "-o")
     rows = json_lines(aulario(*listed, "json").stdout)

@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 
-from es.log.base import Identity, Write
+from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms import wire
 from nodes.rooms.clients.program import NOT_LET_IN
@@ -62,7 +62,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     driver.reserve("t5", 1, 0, term="2026-1")
     for name, batches in (("a", driver.batches), ("b", driver.batches[:behind])):
         log = LmdbLog.open(directory / f"server-{name}")
-        log.write(Write(batches, commit_seq=batches[-1].last_seq))
+        log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
         log.close()
     return directory
 
@@ -105,8 +105,8 @@ def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Pat
     driver.allocate("t1", 1, 0)
     driver.allocate("t2", 1, 0, program="Física")
     reserved_seq = driver.batches[-1].last_seq - 1
-    log = LmdbLog.create(tmp_path, Identity("c", "a", "i"))
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log = LmdbLog.create(tmp_path, NodeIdentity("c", "a", "i"))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     first, second = json_lines(aulario("allocations", tmp_path, "-o", "json").stdout)
     assert ("asked_as" in first, second["program"], second["asked_as"]) == (False, "Sistemas", "Física")
@@ -131,8 +131,8 @@ def test_rooms_with_blanks_in_their_names_can_be_told_apart(tmp_path: Path) -> N
     driver.begin_epoch()
     driver.allocate("t1", 5, 0)
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, "t1", "Lab 2", ""),)))
-    log = LmdbLog.create(tmp_path, Identity("c", "a", "i"))
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log = LmdbLog.create(tmp_path, NodeIdentity("c", "a", "i"))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     [row] = csv.DictReader(aulario("allocations", tmp_path, "-o", "csv").stdout.splitlines())
     assert row["classrooms"] == "Lab; Lab 1; Lab 3; Room 1"
@@ -165,8 +165,8 @@ def test_what_stands_is_found_however_its_name_is_typed(tmp_path: Path) -> None:
     driver = Driver(Rooms(Catalog.of([Room("Biolog\u00eda", "classroom", "B01", 20)])))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, term="Oto\u00f1o")
-    log = LmdbLog.create(tmp_path, Identity("c", "a", "i"))
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log = LmdbLog.create(tmp_path, NodeIdentity("c", "a", "i"))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     assert ids(tmp_path, "--term", "Oton\u0303o", "--room", "Biologi\u0301a") == ["t1"]
 

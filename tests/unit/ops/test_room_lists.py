@@ -14,7 +14,7 @@ from zipfile import ZipFile
 
 from python_calamine import CalamineWorkbook
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.lists.rooms import read_rooms
@@ -83,7 +83,7 @@ def test_each_group_of_a_shared_room_has_a_line_and_the_list_can_be_read_again(t
     for group, meeting in (("02", "TU 08:00-10:00"), ("01", "MO 08:00-10:00")):
         driver.allocate(group, 1, 0, term="2026-1", fit=Fit(30, hours=hours_of([meeting]), group=group))
     log = LmdbLog.open(tmp_path / "server-a")
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     listed = "room", "list", "--dir", tmp_path, "--term", "2026-1"
     rows = json_lines(aulario(*listed, "-o", "json").stdout)
@@ -140,7 +140,7 @@ def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) ->
     driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
     driver.allocate("t1", 2, 0, term="2026-1")
     log = LmdbLog.open(tmp_path / "server-a")
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     one = opened(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
     questions = "Was the allocated room B renamed to B Turing?", "Give term 2026-1 these 2 rooms?"

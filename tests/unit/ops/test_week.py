@@ -10,7 +10,7 @@ import pytest
 from dateutil.rrule import rrulestr
 from icalendar import Calendar
 
-from es.log.base import Write
+from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.fit import Fit
@@ -40,7 +40,7 @@ def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
     some = Fit(20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"]))
     driver.allocate("t4", 1, 0, program_id=4, program="Taller", fit=some)
     log = LmdbLog.open(directory / "server-a")
-    log.write(Write(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     return directory
 

@@ -7,11 +7,21 @@ from collections.abc import Sequence
 from typing import Any, TypeVar
 
 from es.codec import Batch, decode_batch
-from es.log.base import Identity
+from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.machine import Machine
-from es.replication.effects import WITNESS, Answer, Answers, Effect, Emit, Persist, Publish, Refusal, Tell
-from es.replication.instant import Instant
+from es.replication.effects import (
+    WITNESS,
+    ClientAnswer,
+    Effect,
+    EmitBeacon,
+    PersistWrite,
+    PublishFrame,
+    Refusal,
+    SendAnswers,
+    SendMessage,
+)
+from es.replication.instant import ClockReading
 from es.replication.messages import (
     Ack,
     Beacon,
@@ -27,7 +37,7 @@ from es.replication.messages import (
 )
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.ledger import Credit, Ledger, Total
+from es.testing.ledger import Credit, Ledger, ReadTotal
 
 CLUSTER = "test"
 A, B = Member("a", "a1"), Member("b", "b1")
@@ -49,22 +59,22 @@ class Driver:
         self, me: Member = A, log: MemoryLog | None = None, now_us: int = BOOT_US, machines: Sequence[Machine] = ()
     ) -> None:
         self.me = me
-        self.log = log or MemoryLog(Identity(CLUSTER, me.node, me.incarnation))
+        self.log = log or MemoryLog(NodeIdentity(CLUSTER, me.node, me.incarnation))
         self.now_us = now_us
         self.wall_jump_us = 0
         self.effects: list[Effect] = []
-        self.writes: deque[Persist] = deque()
+        self.writes: deque[PersistWrite] = deque()
         self.replica = Replica(self.log, machines or [Ledger()], TIMING, self.now)
 
     @property
-    def now(self) -> Instant:
-        return Instant(self.now_us, WALL_US + self.now_us + self.wall_jump_us)
+    def now(self) -> ClockReading:
+        return ClockReading(self.now_us, WALL_US + self.now_us + self.wall_jump_us)
 
     # -- inputs
 
     def take(self, effects: Sequence[Effect]) -> None:
         self.effects += effects
-        self.writes += [effect for effect in effects if isinstance(effect, Persist)]
+        self.writes += [effect for effect in effects if isinstance(effect, PersistWrite)]
 
     def give(self, message: Message, sender: str | None = None) -> None:
         """From whom it says it comes; the witness says what only it does, and everything else comes from the other
@@ -94,7 +104,7 @@ class Driver:
             self.log.write(persist.write)
             self.take(self.replica.persisted(persist.serial, self.now))
 
-    def ask(self, waiter: Any, command: Credit | Total) -> Any:
+    def ask(self, waiter: Any, command: Credit | ReadTotal) -> Any:
         """Submit and flush; a refusal comes back at once."""
         refused = self.replica.submit(waiter, Ledger.name, command, self.now)
         self.take(self.replica.flush(self.now))
@@ -107,7 +117,7 @@ class Driver:
 
     def told(self, kind: type[Kind], node: str | None = None) -> list[Kind]:
         """Messages of one kind, to one node or to anyone."""
-        tells = [effect for effect in self.effects if isinstance(effect, Tell)]
+        tells = [effect for effect in self.effects if isinstance(effect, SendMessage)]
         return [tell.message for tell in tells if isinstance(tell.message, kind) and node in (None, tell.node)]
 
     def asked_witness(self) -> CompareAndSwap | None:
@@ -115,16 +125,16 @@ class Driver:
         return swaps[-1] if swaps else None
 
     def beacons(self) -> list[Beacon]:
-        return [effect.beacon for effect in self.effects if isinstance(effect, Emit)]
+        return [effect.beacon for effect in self.effects if isinstance(effect, EmitBeacon)]
 
     def published(self) -> list[Batch]:
-        return [decode_batch(effect.frame.batch) for effect in self.effects if isinstance(effect, Publish)]
+        return [decode_batch(effect.frame.batch) for effect in self.effects if isinstance(effect, PublishFrame)]
 
-    def answers(self) -> list[Answer]:
-        return [answer for effect in self.effects if isinstance(effect, Answers) for answer in effect.answers]
+    def answers(self) -> list[ClientAnswer]:
+        return [answer for effect in self.effects if isinstance(effect, SendAnswers) for answer in effect.answers]
 
     def copies(self) -> list[int]:
-        return [effect.copies for effect in self.effects if isinstance(effect, Answers)]
+        return [effect.copies for effect in self.effects if isinstance(effect, SendAnswers)]
 
     @property
     def head_seq(self) -> int:

@@ -6,10 +6,10 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
 from es.limits import FETCH_BATCHES_MAX
-from es.log.base import EMPTY, Identity, Write
+from es.log.base import EMPTY, LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.memory import MemoryLog
-from es.replication.chain import Chain
+from es.replication.chain import BatchChain
 
 
 def make(first_seq: int, prev_hash: bytes, events: int = 1, epoch: int = 1, size: int = 0) -> Batch:
@@ -28,11 +28,11 @@ def grow(count: int, after: Batch | None = None, events: int = 3, epoch: int = 1
     return batches
 
 
-def durable(batches: list[Batch]) -> Chain:
+def durable(batches: list[Batch]) -> BatchChain:
     """A chain whose batches are all on disk."""
-    log = MemoryLog(Identity("c", "a", "a1"))
-    log.write(Write(batches))
-    return Chain(log)
+    log = MemoryLog(NodeIdentity("c", "a", "a1"))
+    log.write(LogWrite(batches))
+    return BatchChain(log)
 
 
 BATCHES = grow(4)
@@ -40,7 +40,7 @@ BATCHES = grow(4)
 
 
 @pytest.fixture(params=[0, 1, 2, 4], ids=lambda count: f"{count} on disk")
-def chain(request: pytest.FixtureRequest) -> Chain:
+def chain(request: pytest.FixtureRequest) -> BatchChain:
     """BATCHES, the first ones on disk and the others in memory."""
     chain = durable(BATCHES[: request.param])
     for batch in BATCHES[request.param :]:
@@ -48,28 +48,28 @@ def chain(request: pytest.FixtureRequest) -> Chain:
     return chain
 
 
-def test_hash_at_knows_batch_ends_only(chain: Chain) -> None:
+def test_hash_at_knows_batch_ends_only(chain: BatchChain) -> None:
     expected = {0: GENESIS_HASH} | {batch.last_seq: batch.hash for batch in BATCHES}
     assert {seq: hash_ for seq in range(15) if (hash_ := chain.hash_at(seq))} == expected
 
 
-def test_end_at_or_below_is_the_nearest_batch_end(chain: Chain) -> None:
+def test_end_at_or_below_is_the_nearest_batch_end(chain: BatchChain) -> None:
     ends = [EMPTY, *map(head_of, BATCHES)]
     assert [chain.end_at_or_below(seq) for seq in range(15)] == [ends[min(seq // 3, 4)] for seq in range(15)]
 
 
-def test_batch_at_holds_the_seq(chain: Chain) -> None:
+def test_batch_at_holds_the_seq(chain: BatchChain) -> None:
     assert [chain.batch_at(seq) for seq in range(1, 13)] == [BATCHES[(seq - 1) // 3] for seq in range(1, 13)]
     assert chain.batch_at(13) is None
 
 
-def test_after_goes_on_from_disk_to_memory_without_a_gap(chain: Chain) -> None:
+def test_after_goes_on_from_disk_to_memory_without_a_gap(chain: BatchChain) -> None:
     for number in range(5):
         assert list(chain.after(3 * number)) == BATCHES[number:]
 
 
 @pytest.mark.parametrize("cut", [0, 3, 6, 9, 12])
-def test_what_is_cut_off_is_gone_before_the_disk_knows(chain: Chain, cut: int) -> None:
+def test_what_is_cut_off_is_gone_before_the_disk_knows(chain: BatchChain, cut: int) -> None:
     chain.truncate_after(cut)
     kept = BATCHES[: cut // 3]
     assert chain.head == (head_of(kept[-1]) if kept else EMPTY)
@@ -80,7 +80,7 @@ def test_what_is_cut_off_is_gone_before_the_disk_knows(chain: Chain, cut: int) -
 
 
 @pytest.mark.parametrize("cut", [0, 3, 6])
-def test_what_replaces_it_answers_for_the_chain(chain: Chain, cut: int) -> None:
+def test_what_replaces_it_answers_for_the_chain(chain: BatchChain, cut: int) -> None:
     """Also where a batch of the old history ended and none of the new one does: the disk holds it still."""
     chain.truncate_after(cut)
     kept = BATCHES[: cut // 3]
@@ -93,7 +93,7 @@ def test_what_replaces_it_answers_for_the_chain(chain: Chain, cut: int) -> None:
     assert chain.batch_at(cut + 4) == others[0]
 
 
-def test_a_chain_is_cut_between_batches_only(chain: Chain) -> None:
+def test_a_chain_is_cut_between_batches_only(chain: BatchChain) -> None:
     with pytest.raises(AssertionError, match="between batches"):
         chain.truncate_after(4)
 
@@ -115,7 +115,7 @@ def test_what_does_not_continue_the_chain_never_reaches_the_disk(batch: Batch | 
     chain = durable(BATCHES)
     chain.append(batch)
     with pytest.raises(AssertionError):
-        chain.log.write(Write([batch]))
+        chain.log.write(LogWrite([batch]))
     assert chain.log.head().seq == BATCHES[-1].last_seq
 
 
@@ -125,7 +125,7 @@ def test_only_what_is_durable_and_committed_is_released() -> None:
         chain.append(batch)
     chain.release(committed_seq=12)
     assert list(chain.recent) == BATCHES
-    chain.log.write(Write(BATCHES[:3]))
+    chain.log.write(LogWrite(BATCHES[:3]))
     chain.durable = head_of(BATCHES[2])
     chain.release(committed_seq=7)
     assert list(chain.recent) == BATCHES[2:]

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from es.codec import GENESIS_HASH, Batch, Entry, encode_batch
+from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.replication.digests import (
     DIGESTS_KEPT,
     INTERVAL_US,
@@ -39,7 +39,7 @@ def credit_batches(*seconds: int, size: int = 1) -> list[Batch]:
     batches: list[Batch] = []
     for at in seconds:
         seq, hash_ = (batches[-1].last_seq, batches[-1].hash) if batches else (0, GENESIS_HASH)
-        entries = [Entry(n, Ledger.name, "Credited", 1, "client", f"{seq + n}", (1,)) for n in range(size)]
+        entries = [LogEntry(n, Ledger.name, "Credited", 1, "client", f"{seq + n}", (1,)) for n in range(size)]
         batches.append(encode_batch(3, seq + 1, hash_, WALL_US + at * SECOND_US, entries))
     return batches
 

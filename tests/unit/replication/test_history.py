@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from es.codec import GENESIS_HASH, Batch, Entry, encode_batch
+from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.replication.events import ACTOR, APPLICATION, EpochStarted
 from es.replication.history import check_history
 
 
-def started(primary: str = "a", in_sync: tuple[str, ...] = ("a", "b")) -> Entry:
-    return Entry(0, APPLICATION, "EpochStarted", 1, ACTOR, "", tuple(EpochStarted(primary, in_sync, "start", 0, 0)))
+def started(primary: str = "a", in_sync: tuple[str, ...] = ("a", "b")) -> LogEntry:
+    return LogEntry(0, APPLICATION, "EpochStarted", 1, ACTOR, "", tuple(EpochStarted(primary, in_sync, "start", 0, 0)))
 
 
-CREDIT = Entry(0, "ledger", "Credited", 1, "client", "x", (5,))
+CREDIT = LogEntry(0, "ledger", "Credited", 1, "client", "x", (5,))
 
 
-def chain(*batches: tuple[int, tuple[Entry, ...]]) -> list[Batch]:
+def chain(*batches: tuple[int, tuple[LogEntry, ...]]) -> list[Batch]:
     """Batches of (epoch, entries), each linked to the one before."""
     made: list[Batch] = []
     for epoch, entries in batches:
@@ -41,7 +41,7 @@ def test_a_sound_history_breaks_nothing() -> None:
     ],
 )
 def test_what_breaks_a_rule_is_named(
-    batches: tuple[tuple[int, tuple[Entry, ...]], ...], rule: str, seq: int, sentence: str
+    batches: tuple[tuple[int, tuple[LogEntry, ...]], ...], rule: str, seq: int, sentence: str
 ) -> None:
     assert [*check_history(chain(*batches))] == [(seq, rule, sentence)]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from es.replication.effects import WITNESS
 from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Leaving, Prevote
 from es.replication.transitions import Role
-from es.testing.ledger import Credit, Total
+from es.testing.ledger import Credit, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refused
 
 
@@ -20,7 +20,7 @@ def test_r11_a_primary_finishes_what_is_under_way_and_takes_nothing_new() -> Non
     driver = primary_in_sync()
     driver.ask("x", Credit("x", 5))
     driver.take(driver.replica.leave(driver.now))
-    assert refused(driver.ask("y", Credit("y", 1))) == refused(driver.ask("z", Total())) == "NOT_ACTIVE"
+    assert refused(driver.ask("y", Credit("y", 1))) == refused(driver.ask("z", ReadTotal())) == "NOT_ACTIVE"
     assert not driver.told(Leaving)
     driver.fsync()
     driver.ack()

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from es.codec import BatchBuilder
 from es.replication.events import APPLICATION, ClockAnomaly, EpochStarted, OutageExtended, read, record
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.log_clock import CLOCK_JUMP_US, LogClock
 from es.replication.messages import Batches, Beacon, Granted, Registered
 from es.replication.timing import SLOW, Timing
@@ -51,13 +51,13 @@ def taken_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
 
 @given(st.integers(0, 2**50), st.integers(0, 2**50), st.lists(st.integers(0, 10**9), max_size=20))
 def test_r13_time_starts_after_the_log_and_follows_the_boot_clock(last_us: int, wall_us: int, steps: list[int]) -> None:
-    clock = LogClock.start(last_us, Instant(1_000, wall_us))
+    clock = LogClock.start(last_us, ClockReading(1_000, wall_us))
     boot_us = 1_000
-    assert clock.ts_us(Instant(boot_us, wall_us)) == max(last_us + 1, wall_us)
+    assert clock.ts_us(ClockReading(boot_us, wall_us)) == max(last_us + 1, wall_us)
     for step in steps:
-        before = clock.ts_us(Instant(boot_us, 0))
+        before = clock.ts_us(ClockReading(boot_us, 0))
         boot_us += step
-        assert clock.ts_us(Instant(boot_us, 2**60)) - before == step
+        assert clock.ts_us(ClockReading(boot_us, 2**60)) - before == step
 
 
 @pytest.mark.parametrize(
@@ -65,8 +65,8 @@ def test_r13_time_starts_after_the_log_and_follows_the_boot_clock(last_us: int, 
     [(0, 0), (CLOCK_JUMP_US, 0), (CLOCK_JUMP_US + 1, CLOCK_JUMP_US + 1), (-3_600_000_000, -3_600_000_000)],
 )
 def test_r13_a_jump_is_seen_once(jump_us: int, seen_us: int) -> None:
-    clock = LogClock.start(0, Instant(5, 1_000_000))
-    jumped = Instant(10, 1_000_005 + jump_us)
+    clock = LogClock.start(0, ClockReading(5, 1_000_000))
+    jumped = ClockReading(10, 1_000_005 + jump_us)
     assert [clock.jump_us(jumped), clock.jump_us(jumped)] == [seen_us, 0]
 
 

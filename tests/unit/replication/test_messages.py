@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from es.codec import decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
-from es.log.base import Identity
+from es.log.base import NodeIdentity
 from es.log.checkpoint import decode as decode_checkpoint
 from es.log.memory import MemoryLog
 from es.replication import messages
 from es.replication.data_node import DataNode
-from es.replication.effects import Tell
-from es.replication.instant import Instant
+from es.replication.effects import SendMessage
+from es.replication.instant import ClockReading
 from es.replication.messages import (
     LIFE_CHARS_MAX,
     NAME_CHARS_MAX,
@@ -187,12 +187,12 @@ def test_what_is_too_deep_to_be_printed_is_refused(read: Callable[[bytes], objec
 
 def test_a_node_of_the_longest_name_can_ask_for_any_register_at_any_time() -> None:
     latest = NUMBER_END - 1
-    log = MemoryLog(Identity("c", "n" * NAME_CHARS_MAX, "i" * NAME_CHARS_MAX))
-    node = DataNode(log, [], Timing(), Instant(latest, latest))
+    log = MemoryLog(NodeIdentity("c", "n" * NAME_CHARS_MAX, "i" * NAME_CHARS_MAX))
+    node = DataNode(log, [], Timing(), ClockReading(latest, latest))
     node.witness_said_us = NUMBER_END - 1
     node.swap(node.me, (node.me,))
     [tell] = node.out
-    assert isinstance(tell, Tell)
+    assert isinstance(tell, SendMessage)
     assert unpack(pack(tell.message)) == tell.message
 
 

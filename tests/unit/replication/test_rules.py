@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from es.codec import Batch, BatchBuilder, encode_batch
-from es.log.base import Identity
+from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import WITNESS, Halt
@@ -29,7 +29,7 @@ from es.replication.messages import (
     unpack_register,
 )
 from es.replication.transitions import Role
-from es.testing.ledger import Credit, Credited, Ledger, Total
+from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, WALL_US, A, B, Driver, credited, refused, register
 
 GRACE_MS = TIMING.grace_us / 1_000
@@ -113,7 +113,7 @@ def test_r1_the_own_fsync_is_not_enough(pair: Driver) -> None:
 def test_r1_a_repetition_waits_for_what_it_repeats(pair: Driver) -> None:
     pair.ask("first", Credit("x", 5))
     pair.ask("again", Credit("x", 5))
-    pair.ask("read", Total())
+    pair.ask("read", ReadTotal())
     pair.fsync()
     assert pair.answers() == []
     pair.ack()
@@ -408,7 +408,7 @@ def test_r5_nothing_is_served_before_the_epochs_first_batch_has_committed(backup
     backup.clear()
     backup.tick(2 * BEACON_MS)
     backup.grant_swap()
-    backup.ask("read", Total())
+    backup.ask("read", ReadTotal())
     assert backup.replica.role is Role.OPENING
     assert backup.answers() == []
     backup.fsync()
@@ -492,7 +492,7 @@ def test_r6_a_swap_of_an_earlier_life_is_not_this_ones(pair: Driver) -> None:
 
 
 def test_r6_a_wiped_disk_is_another_member() -> None:
-    wiped = Driver(Member("a", "a2"), MemoryLog(Identity(CLUSTER, "a", "a2")))
+    wiped = Driver(Member("a", "a2"), MemoryLog(NodeIdentity(CLUSTER, "a", "a2")))
     wiped.give(Registered(register(3, A, A, B), 0))
     wiped.fsync()
     wiped.tick(3 * GRACE_MS)
@@ -523,7 +523,7 @@ def test_r6b_those_who_wait_are_dropped_when_another_has_led(pair: Driver) -> No
     pair.fsync()
     assert pair.replica.active
     assert pair.answers() == []
-    assert refused(Driver(B).ask("w", Total())) == "NOT_ACTIVE"
+    assert refused(Driver(B).ask("w", ReadTotal())) == "NOT_ACTIVE"
 
 
 # -- R7
@@ -531,10 +531,10 @@ def test_r6b_those_who_wait_are_dropped_when_another_has_led(pair: Driver) -> No
 
 def test_r7_a_read_needs_a_running_lease(pair: Driver) -> None:
     pair.tick(LEASE_MS - 1)
-    pair.ask("in time", Total())
+    pair.ask("in time", ReadTotal())
     assert credited(pair) == {"in time": 0}
     pair.tick(1)
-    pair.ask("too late", Total())
+    pair.ask("too late", ReadTotal())
     assert credited(pair) == {"in time": 0}
     pair.ack_beacon()
     assert credited(pair) == {"in time": 0, "too late": 0}
@@ -544,13 +544,13 @@ def test_r7_the_lease_runs_from_when_the_beacon_was_sent(pair: Driver) -> None:
     sent_us = pair.now_us
     pair.tick(LEASE_MS)
     pair.ack_beacon(sent_us=sent_us)
-    pair.ask("read", Total())
+    pair.ask("read", ReadTotal())
     assert pair.answers() == []
 
 
 def test_r7_alone_no_lease_is_needed(alone: Driver) -> None:
     alone.live(10 * LEASE_MS)
-    alone.ask("read", Total())
+    alone.ask("read", ReadTotal())
     assert credited(alone) == {"read": 0}
 
 
@@ -687,7 +687,7 @@ def test_r9_who_is_halted_says_nothing(backup: Driver) -> None:
     backup.give(beacon(backup))
     assert backup.effects == []
     assert not backup.replica.speaks(backup.now)
-    assert refused(backup.ask("w", Total())) == "NOT_ACTIVE"
+    assert refused(backup.ask("w", ReadTotal())) == "NOT_ACTIVE"
 
 
 def test_r9_a_primary_whose_disk_hangs_does_not_drop_its_backup(pair: Driver) -> None:

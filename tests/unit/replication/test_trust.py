@@ -28,7 +28,7 @@ from es.replication.messages import (
     RolledBack,
 )
 from es.replication.transitions import Role
-from es.testing.ledger import Credit, Credited, Total
+from es.testing.ledger import Credit, Credited, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, credited, register
 
 FAR = NUMBER_END - 1
@@ -165,7 +165,7 @@ def test_r15_a_primary_that_comes_back_while_the_witness_is_dead_confirms_nothin
     pair.tick(3 * GRACE_MS)
     pair.fsync()
     pair.give(Outdated(CLUSTER, 4), "b")
-    pair.ask("read", Total())
+    pair.ask("read", ReadTotal())
     pair.tick(1)
     assert pair.answers() == []
     pair.give(beacon(pair, 4, B, B))
@@ -326,7 +326,7 @@ def test_r7_no_lease_runs_from_a_beacon_that_was_not_sent_yet(pair: Driver) -> N
     pair.hear_the_same()
     pair.ack_beacon(sent_us=FAR)
     pair.now_us += TIMING.lease_us
-    pair.ask("read", Total())
+    pair.ask("read", ReadTotal())
     pair.tick(0)
     assert pair.answers() == []
     assert whys(pair)["acknowledged a beacon of the future"] == 1

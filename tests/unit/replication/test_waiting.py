@@ -4,23 +4,23 @@ from __future__ import annotations
 
 import pytest
 
-from es.log.base import Identity
+from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.replication.effects import WITNESS
-from es.replication.instant import Instant
+from es.replication.instant import ClockReading
 from es.replication.messages import Beacon, Member, Register, Registered, members
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.testing.ledger import Ledger
 
 A, B = Member("a", "a1"), Member("b", "b1")
-LATER = Instant(10_000_000, 10_000_000)
+LATER = ClockReading(10_000_000, 10_000_000)
 
 
 def replica(register: Register | None) -> Replica:
-    made = Replica(MemoryLog(Identity("c", "b", "b1")), [Ledger()], Timing(), Instant(0, 0))
+    made = Replica(MemoryLog(NodeIdentity("c", "b", "b1")), [Ledger()], Timing(), ClockReading(0, 0))
     if register is not None:
-        made.step(Registered(register, 0), WITNESS, Instant(0, 0))
+        made.step(Registered(register, 0), WITNESS, ClockReading(0, 0))
     return made
 
 
@@ -48,7 +48,7 @@ def test_while_the_witness_is_silent_that_is_why_nobody_leads(register: Register
     silent_us = 0
     while silent_us <= Timing().grace_us:
         silent_us += Timing().beacon_us
-        waiting.tick(Instant(silent_us, silent_us))
+        waiting.tick(ClockReading(silent_us, silent_us))
     assert waiting.waits_for(LATER) == "the witness does not answer, and no server may lead until it is back"
 
 
@@ -57,4 +57,4 @@ def test_who_hears_a_primary_waits_for_nothing() -> None:
     backup = replica(register)
     backup.step(Beacon(register, 0, bytes(32), 0, 1, 1), "a", LATER)
     assert backup.waits_for(LATER) is None
-    assert backup.waits_for(Instant(LATER.boot_us + Timing().grace_us, 0)) is not None
+    assert backup.waits_for(ClockReading(LATER.boot_us + Timing().grace_us, 0)) is not None

@@ -17,7 +17,7 @@ from es.replication.messages import (
     Registered,
 )
 from es.replication.timing import Timing
-from es.replication.witness import Reply, Save, Witness, WitnessEffect, seeded
+from es.replication.witness import SaveRegister, SendReply, Witness, WitnessEffect, seeded
 
 TIMING = Timing()
 NAMES = ("a", "b")
@@ -49,13 +49,13 @@ def swap(
 
 
 def granted(effects: list[WitnessEffect]) -> list[Granted]:
-    return [one.message for one in effects if isinstance(one, Reply) and isinstance(one.message, Granted)]
+    return [one.message for one in effects if isinstance(one, SendReply) and isinstance(one.message, Granted)]
 
 
 def test_a_backup_in_sync_gets_its_prevote_when_the_primary_is_silent_here_too() -> None:
     effects = witness().step(prevote(), LATER_US)
     assert granted(effects) == [Granted("c", 7, B)]
-    assert effects[-1] == Reply("b", Registered(REGISTER, LATER_US))
+    assert effects[-1] == SendReply("b", Registered(REGISTER, LATER_US))
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_a_refusal_is_named_and_changes_nothing(silent_us: int, message: Message
     assert keeper.ignored == {why: 1}
     assert keeper.register == REGISTER
     assert granted(effects) == []
-    assert not any(isinstance(effect, Save) for effect in effects)
+    assert not any(isinstance(effect, SaveRegister) for effect in effects)
 
 
 @pytest.mark.parametrize(
@@ -142,7 +142,7 @@ def test_a_swap_is_saved_before_it_is_answered_and_names_its_author() -> None:
     keeper = witness()
     save, reply = keeper.step(swap(), LATER_US)
     changed = Register("c", 8, B, (B,), 4, "b-life")
-    assert (save, reply) == (Save(changed), Reply("b", Registered(changed, LATER_US)))
+    assert (save, reply) == (SaveRegister(changed), SendReply("b", Registered(changed, LATER_US)))
     assert keeper.register == changed
 
 
@@ -150,7 +150,7 @@ def test_of_two_swaps_of_one_epoch_the_first_wins() -> None:
     keeper = witness()
     keeper.step(swap(), LATER_US)
     effects = keeper.step(swap(member=A, primary=A, in_sync=(A,)), LATER_US)
-    assert effects == [Reply("a", Registered(Register("c", 8, B, (B,), 4, "b-life"), LATER_US))]
+    assert effects == [SendReply("a", Registered(Register("c", 8, B, (B,), 4, "b-life"), LATER_US))]
     assert keeper.changes == 1
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from es.codec import GENESIS_HASH, Batch, Entry, decode_batch, encode_batch
+from es.codec import GENESIS_HASH, Batch, LogEntry, decode_batch, encode_batch
 from es.machine import Accepted, Decision, Event
 from es.replication import events as kernel
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
@@ -52,14 +52,14 @@ class Driver:
         self._commit([(application, event)])
 
     def _commit(self, caused: list[tuple[str, Event]]) -> None:
-        entries = [Entry(offset, application, *event) for offset, (application, event) in enumerate(caused)]
+        entries = [LogEntry(offset, application, *event) for offset, (application, event) in enumerate(caused)]
         first_seq = self.batches[-1].last_seq + 1 if self.batches else 1
         previous = self.batches[-1].hash if self.batches else GENESIS_HASH
         batch = encode_batch(1, first_seq, previous, self.now_us, entries)
         self.batches.append(decode_batch(batch.data))
         fold(self.machine, batch)
 
-    def events(self, *types: str) -> list[Entry]:
+    def events(self, *types: str) -> list[LogEntry]:
         """Entries of these types, or all."""
         return [entry for batch in self.batches for entry in batch.entries if not types or entry.type in types]
 

@@ -6,8 +6,8 @@ import uuid
 
 import pytest
 
-from es.codec import Entry
-from es.machine import Accepted, Answered, Event, Refused
+from es.codec import LogEntry
+from es.machine import Accepted, Event, ReadResult, Refused
 from projections.rooms import commands
 from projections.rooms.catalog import Catalog, Room, default_catalog
 from projections.rooms.checker import check_rooms
@@ -214,11 +214,11 @@ def test_a09_nothing_is_denied_for_rooms_whose_time_is_over(classrooms: int, lab
 def test_a10_a_repeated_request_gets_its_proposal_then_its_result(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2)
     again = driver.decide(request("t1", 7, 2))
-    assert again == Answered(proposal, seq=driver.batches[-1].last_seq)
+    assert again == ReadResult(proposal, seq=driver.batches[-1].last_seq)
     result = driver.accept("t1")
     confirmed_seq = driver.batches[-1].last_seq
-    assert driver.decide(request("t1", 7, 2)) == Answered(result, seq=confirmed_seq)
-    assert driver.decide(commands.Answer("t1", 1, accept=True)) == Answered(result, seq=confirmed_seq)
+    assert driver.decide(request("t1", 7, 2)) == ReadResult(result, seq=confirmed_seq)
+    assert driver.decide(commands.Answer("t1", 1, accept=True)) == ReadResult(result, seq=confirmed_seq)
     assert free(driver) == (373, 58)
 
 
@@ -328,7 +328,7 @@ def test_a10_closing_a_term_says_what_ended_with_it_and_says_it_again(driver: Dr
     assert closed.answer == TermResult("2025-2", "ACCEPTED", None, None, 7 + 1 + 2, 60, 1)
     seq = driver.batches[-1].last_seq
     driver.reserve("other", 1, 0, term="2026-1")
-    assert driver.decide(CloseTerm("2025-2", "operator:eva")) == Answered(closed.answer, seq)
+    assert driver.decide(CloseTerm("2025-2", "operator:eva")) == ReadResult(closed.answer, seq)
 
 
 def test_a10_a_term_that_never_was_cannot_be_closed(driver: Driver) -> None:
@@ -405,7 +405,7 @@ def test_a12_a_confirmed_allocation_can_be_released(driver: Driver) -> None:
     assert isinstance(released, Accepted)
     assert (released.answer.status, released.answer.code) == ("CANCELED", "RELEASED")
     assert free(driver) == (380, 60)
-    assert driver.decide(Release("t1", 1, "faculty:1", "")) == Answered(released.answer, driver.batches[-1].last_seq)
+    assert driver.decide(Release("t1", 1, "faculty:1", "")) == ReadResult(released.answer, driver.batches[-1].last_seq)
     assert driver.reserve("t1", 7, 2) == result
     assert len(driver.events("Released")) == 1
 
@@ -452,7 +452,7 @@ def test_a13_a_partial_proposal_says_what_was_short() -> None:
 def test_a13_the_node_raises_alerts_of_its_own(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     assert isinstance(driver.decide(RaiseAlert("OVERLOAD", "2025-2")), Accepted)
-    assert isinstance(driver.decide(RaiseAlert("OVERLOAD", "2025-2")), Answered)
+    assert isinstance(driver.decide(RaiseAlert("OVERLOAD", "2025-2")), ReadResult)
     assert isinstance(driver.decide(RaiseAlert("OVERLOAD", None)), Accepted)
     assert [entry.actor for entry in driver.events("AlertRaised")] == ["es", "es"]
 
@@ -571,7 +571,7 @@ def test_a16_no_transaction_holds_twice(driver: Driver) -> None:
         driver.machine.evolve(_event(reserved._replace(body=(*reserved.body[:8], (9,), (), ()))), 99, 0)
 
 
-def _event(entry: Entry) -> Event:
+def _event(entry: LogEntry) -> Event:
     return Event(*entry[2:])
 
 

@@ -6,14 +6,14 @@ from collections.abc import Callable
 
 import pytest
 
-from es.codec import GENESIS_HASH, Batch, Entry, encode_batch
+from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from projections.rooms.catalog import default_catalog
 from projections.rooms.checker import VIOLATIONS_MAX, Closing, Ending, Observation, Seen, check_rooms
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.machine import Rooms
 from tests.unit.rooms.driver import Driver
 
-Edit = Callable[[list[Entry]], list[Entry]]
+Edit = Callable[[list[LogEntry]], list[LogEntry]]
 
 
 @pytest.fixture
@@ -48,26 +48,26 @@ def rewrite(driver: Driver, edit: Edit, shift_us: int = 0) -> list[Batch]:
     return batches
 
 
-def change(entries: list[Entry], name: str, which: int, **changes: object) -> list[Entry]:
+def change(entries: list[LogEntry], name: str, which: int, **changes: object) -> list[LogEntry]:
     found = [place for place, entry in enumerate(entries) if entry.type == name][which]
     return [entry._replace(**changes) if place == found else entry for place, entry in enumerate(entries)]  # type: ignore[arg-type]
 
 
-def only(entries: list[Entry], name: str, which: int = 0) -> Entry:
+def only(entries: list[LogEntry], name: str, which: int = 0) -> LogEntry:
     return [entry for entry in entries if entry.type == name][which]
 
 
-def without(entries: list[Entry], name: str, which: int = 0) -> list[Entry]:
+def without(entries: list[LogEntry], name: str, which: int = 0) -> list[LogEntry]:
     gone = only(entries, name, which)
     return [entry for entry in entries if entry is not gone]
 
 
-def after(entries: list[Entry], name: str, extra: Entry) -> list[Entry]:
+def after(entries: list[LogEntry], name: str, extra: LogEntry) -> list[LogEntry]:
     place = entries.index(only(entries, name))
     return [*entries[: place + 1], extra, *entries[place + 1 :]]
 
 
-def regrant(entries: list[Entry]) -> list[Entry]:
+def regrant(entries: list[LogEntry]) -> list[LogEntry]:
     first = only(entries, "Reserved", 0)
     return change(entries, "Reserved", 1, body=(*only(entries, "Reserved", 1).body[:8], *first.body[8:]))
 
@@ -128,7 +128,7 @@ def test_an_expiry_before_its_deadline_is_found_out(driver: Driver) -> None:
 
 
 def test_a_confirmation_after_its_deadline_is_found_out(driver: Driver) -> None:
-    def late(entries: list[Entry]) -> list[Entry]:
+    def late(entries: list[LogEntry]) -> list[LogEntry]:
         return change(entries, "Expired", 0, type="Confirmed", actor="faculty:1")
 
     assert "expiry" in {violation.rule for violation in check_rooms(rewrite(driver, late))}
@@ -185,7 +185,7 @@ def test_what_a_client_saw_must_stand_in_the_log(driver: Driver) -> None:
 
 
 def test_the_report_of_a_hopeless_log_is_bounded(driver: Driver) -> None:
-    def worse(entries: list[Entry]) -> list[Entry]:
+    def worse(entries: list[LogEntry]) -> list[LogEntry]:
         return [*entries, *[only(entries, "Confirmed")] * (VIOLATIONS_MAX + 50)]
 
     assert len(check_rooms(rewrite(driver, worse))) == VIOLATIONS_MAX

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from es.codec import GENESIS_HASH, Entry, encode_batch
+from es.codec import GENESIS_HASH, LogEntry, encode_batch
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.export import Exporter
@@ -92,7 +92,9 @@ def test_a_batch_left_out_is_noticed() -> None:
 
 
 def test_another_applications_events_are_shown_as_they_are() -> None:
-    batch = encode_batch(1, 1, GENESIS_HASH, 5, [Entry(0, "groups", "Joined", 1, "x", "", (1, b"\xff", ("a", None)))])
+    batch = encode_batch(
+        1, 1, GENESIS_HASH, 5, [LogEntry(0, "groups", "Joined", 1, "x", "", (1, b"\xff", ("a", None)))]
+    )
     [line] = Exporter().feed(batch)
     assert line["body"] == [1, "ff", ["a", None]]
 

@@ -8,7 +8,7 @@ from uuid import UUID
 import pytest
 
 from es.limits import DECISION_EVENTS_MAX
-from es.machine import Accepted, Answered
+from es.machine import Accepted, ReadResult
 from es.replication.history import BrokenRule
 from projections.rooms.allocation_history import AllocationHistory
 from projections.rooms.campus import Campus, Tenure
@@ -115,7 +115,7 @@ def test_a_taken_room_gets_another_name_if_the_operator_says_so(driver: Driver) 
     assert driver.do(turing._replace(renamed=(("101", "101 Turing"),))) == Done("o2", TERM)
     assert has_now(driver, "t1") == ("101 Turing",)
     again = driver.decide(request("t1", 1, 0, program="Medicina"))
-    assert isinstance(again, Answered) and again.answer.classrooms == ("101 Turing",)
+    assert isinstance(again, ReadResult) and again.answer.classrooms == ("101 Turing",)
     assert [one.version for one in driver.events("TermRelisted")] == [2]
 
 

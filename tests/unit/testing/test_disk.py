@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from es.codec import Batch, Entry, encode_batch
-from es.log.base import EMPTY, Head, Write
+from es.codec import Batch, LogEntry, encode_batch
+from es.log.base import EMPTY, LogHead, LogWrite
 from es.log.chain import head_of
 from es.testing.disk import SimulatedDisk
 
 LIES_UNTIL_US = 1_000
 
 
-def batch(after: Head, mark: str = "") -> Batch:
-    return encode_batch(1, after.seq + 1, after.hash, after.ts_us + 1, [Entry(0, "kernel", "A", 1, "", "", mark)])
+def batch(after: LogHead, mark: str = "") -> Batch:
+    return encode_batch(1, after.seq + 1, after.hash, after.ts_us + 1, [LogEntry(0, "kernel", "A", 1, "", "", mark)])
 
 
 FIRST = batch(EMPTY)
@@ -22,10 +22,10 @@ THIRD = batch(head_of(SECOND))
 def forgetful(kept: int) -> SimulatedDisk:
     """A disk that flushed FIRST, lied about SECOND and THIRD, and then lost power with `kept` of these two."""
     disk = SimulatedDisk("test", "b")
-    disk.write(Write((FIRST,)), now_us=0)
+    disk.write(LogWrite((FIRST,)), now_us=0)
     disk.lie(LIES_UNTIL_US)
-    disk.write(Write((SECOND,)), now_us=1)
-    disk.write(Write((THIRD,)), now_us=2)
+    disk.write(LogWrite((SECOND,)), now_us=1)
+    disk.write(LogWrite((THIRD,)), now_us=2)
     disk.lose_power(kept)
     return disk
 
@@ -56,7 +56,7 @@ def test_a_disk_that_forgot_counts_for_nothing_that_it_never_called_durable() ->
     disk = forgetful(kept=1)
     other, fourth = batch(head_of(SECOND), "other"), batch(head_of(THIRD))
     assert [disk.held(one, True) for one in (other, fourth)] == [False, False]
-    disk.write(Write((other,)), now_us=2 * LIES_UNTIL_US)
+    disk.write(LogWrite((other,)), now_us=2 * LIES_UNTIL_US)
     assert disk.held(other, True)
     disk.replace()
     assert [disk.held(one, True) for one in (THIRD, other, fourth)] == [True, True, False]

@@ -6,16 +6,16 @@ from typing import Any
 
 import pytest
 
-from es.machine import Answered, Decision
+from es.machine import Decision, ReadResult
 from es.replication.effects import WITNESS
 from es.replication.timing import Timing
 from es.testing import schedule
-from es.testing.checker import Checker, Violation
+from es.testing.checker import InvariantChecker, InvariantViolation
 from es.testing.clock import SimulatedClock
-from es.testing.cluster import Cluster
+from es.testing.cluster import SimulatedCluster
 from es.testing.faults import CALM, FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
-from es.testing.ledger import Credit, Ledger, Total
+from es.testing.ledger import Credit, Ledger, ReadTotal
 from es.testing.ledger_load import LedgerLoad
 
 SEED = 3
@@ -27,7 +27,7 @@ class Quiet:
 
     commands = 0
 
-    def start(self, cluster: Cluster) -> None: ...
+    def start(self, cluster: SimulatedCluster) -> None: ...
 
     def stop(self) -> None: ...
 
@@ -37,7 +37,7 @@ class Quiet:
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         raise AssertionError("nobody asked")
 
-    def check(self, cluster: Cluster) -> None: ...
+    def check(self, cluster: SimulatedCluster) -> None: ...
 
 
 def cluster(profile: FaultProfile = CALM, seed: int = SEED) -> FaultyCluster:
@@ -129,9 +129,9 @@ class LateLedger(Ledger):
     def fresh(self) -> LateLedger:
         return LateLedger()
 
-    def decide(self, command: Credit | Total, now_us: int) -> Decision:
-        if isinstance(command, Total):
-            return Answered(max((total for _, total in self.credited.values() if total < self.total), default=0))
+    def decide(self, command: Credit | ReadTotal, now_us: int) -> Decision:
+        if isinstance(command, ReadTotal):
+            return ReadResult(max((total for _, total in self.credited.values() if total < self.total), default=0))
         return super().decide(command, now_us)
 
 
@@ -141,20 +141,20 @@ class WrongLedger(Ledger):
     def fresh(self) -> WrongLedger:
         return WrongLedger()
 
-    def decide(self, command: Credit | Total, now_us: int) -> Decision:
-        return Answered(-1) if isinstance(command, Total) else super().decide(command, now_us)
+    def decide(self, command: Credit | ReadTotal, now_us: int) -> Decision:
+        return ReadResult(-1) if isinstance(command, ReadTotal) else super().decide(command, now_us)
 
 
 @pytest.mark.parametrize("ledger", [LateLedger, WrongLedger])
 def test_a_sum_that_is_not_the_logs_is_found(ledger: type[Ledger]) -> None:
-    with pytest.raises(Violation, match="I6"):
+    with pytest.raises(InvariantViolation, match="I6"):
         schedule.run(SEED, lambda: (ledger(),), LedgerLoad(SEED))
 
 
 @pytest.mark.parametrize(("copies", "needed", "holders"), [(1, 2, 2), (2, 1, 1), (3, 2, 2)])
 def test_copies_that_are_not_there_are_found(copies: int, needed: int, holders: int) -> None:
-    with pytest.raises(Violation, match="I5"):
-        Checker().on_copies("a", copies, needed, holders)
+    with pytest.raises(InvariantViolation, match="I5"):
+        InvariantChecker().on_copies("a", copies, needed, holders)
 
 
 def test_a_malformed_message_is_found() -> None:
@@ -164,5 +164,5 @@ def test_a_malformed_message_is_found() -> None:
     assert replica is not None
     made.checker.on_process_end("b", replica)
     replica.node.ignore("malformed")
-    with pytest.raises(Violation, match="wire"):
+    with pytest.raises(InvariantViolation, match="wire"):
         made.crash("b")
