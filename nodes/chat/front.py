@@ -39,7 +39,7 @@ from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.replication.application import Front, Runtime
 from nodes.transport.door import Session
-from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, Command, RegistryAnswer
+from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, RegistryAnswer, RegistryCommand
 
 REGISTER_US: Final = 1_000_000
 LOAD_US: Final = 250_000
@@ -112,7 +112,7 @@ class ManagerFront(Front):
                 groups = hub.registry.users.get(user)
                 answer(asked, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
             case _:
-                refusal = self._replica.submit(asked, NAME, Command(str(who), request), now)
+                refusal = self._replica.submit(asked, NAME, RegistryCommand(str(who), request), now)
                 if isinstance(refusal, Refusal):
                     answer(asked, refusal.code)
                 elif refusal is not None:

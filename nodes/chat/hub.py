@@ -21,7 +21,7 @@ from nodes.chat.recent_numbers import RecentNumbers
 from nodes.chat.wire import FOLLOWING, NOT_HERE, OK, QUORUM, Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, encode_map
-from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, Registry
+from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, GroupRegistry
 
 LEASE_US: Final = 6_000_000
 SETTLING_US: Final = LEASE_US
@@ -115,7 +115,7 @@ class Hub(Generic[S]):
     """
 
     def __init__(self, begin: Fold | None = None) -> None:
-        self._fold = Fold([Registry()])
+        self._fold = Fold([GroupRegistry()])
         if begin is not None:
             self._fold.restore(begin.to_plain())
             self._fold.seq = begin.seq
@@ -137,10 +137,10 @@ class Hub(Generic[S]):
         """
 
     @property
-    def registry(self) -> Registry:
+    def registry(self) -> GroupRegistry:
         """The committed groups and users."""
         machine = self._fold.machines[NAME]
-        assert isinstance(machine, Registry)
+        assert isinstance(machine, GroupRegistry)
         return machine
 
     @property

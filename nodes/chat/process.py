@@ -25,7 +25,7 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_bounds import connection_limits
 from nodes.transport.curve import security_of
-from projections.chat.registry import Registry
+from projections.chat.registry import GroupRegistry
 
 _SERVICES: Final[Mapping[str, Callable[[Surroundings], Service]]] = {
     "binder": Binder, principals.LOCK: LockService, principals.STORE: StoreService,
@@ -39,7 +39,7 @@ def run_server(config: ClusterConfig, name: str) -> None:
 
 def application(config: ClusterConfig, own: ServerConfig) -> Application:
     """Return the chat application for the server `own`."""
-    return Application(Registry(), partial(ManagerFront, config, own), ROLES)
+    return Application(GroupRegistry(), partial(ManagerFront, config, own), ROLES)
 
 
 def run_part(config: ClusterConfig, name: str) -> None:

@@ -12,14 +12,14 @@ from nodes.config.cluster import ClusterConfig, ConfigError
 from projections.rooms.catalog import Catalog, Room, default_catalog
 
 if TYPE_CHECKING:
-    from projections.rooms.machine import Rooms
+    from projections.rooms.machine import RoomsMachine
 
 
-def rooms_of(config: ClusterConfig) -> Rooms:
+def rooms_of(config: ClusterConfig) -> RoomsMachine:
     """Return an empty state machine with the configured catalog, hold time and terms. Raises ConfigError."""
-    from projections.rooms.machine import Rooms
+    from projections.rooms.machine import RoomsMachine
 
-    return Rooms(
+    return RoomsMachine(
         configured_catalog(config),
         hold_ms=config.timing.ack_timeout_ms,
         terms=None if config.terms is None else frozenset(config.terms),

@@ -26,7 +26,7 @@ from zlib import crc32
 
 import msgpack
 
-from projections.rooms.timings import Measured, MeasuredResult, Timing
+from projections.rooms.timings import LatencySample, Measured, MeasuredResult
 
 FILE_NAME: Final = "timings"
 OLD_NAME: Final = "timings.old"
@@ -49,7 +49,7 @@ class TimingFile(NamedTuple):
     """A process's retained latency samples in order, and the time at which their numbering started."""
 
     since_us: int
-    timings: Sequence[Timing]
+    timings: Sequence[LatencySample]
 
 
 class TimingWriter:
@@ -237,7 +237,7 @@ def _blocks(content: bytes) -> Iterator[_TimingBlock]:
         offset += size
 
 
-def _timings(block: _TimingBlock) -> Iterator[Timing]:
+def _timings(block: _TimingBlock) -> Iterator[LatencySample]:
     measured: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
     for number, values in enumerate(measured, block.first):
-        yield Timing(number, *values)
+        yield LatencySample(number, *values)

@@ -31,7 +31,7 @@ from ops.terminal.exits import INTEGRITY, OK, REFUSED, UNREACHABLE, Stopped
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
-from projections.rooms.timings import Told
+from projections.rooms.timings import FinalReply
 
 SETTLED_WITHIN_S = 10.0
 COUNTED = {"ACCEPTED": "accepted", "DENIED": "denied", "CANCELED": "canceled"}
@@ -123,7 +123,7 @@ def run_load(stage: Stage, wishes: Sequence[Wish]) -> float | None:
     primary, half = stage.primary(), len(wishes) // 2
     numbers, killed_us = count(1), 0
 
-    def on_result(_: Told) -> None:
+    def on_result(_: FinalReply) -> None:
         nonlocal killed_us
         if next(numbers) == half:
             stage.kill(primary)
@@ -164,7 +164,7 @@ def summarise(stage: Stage, failover_ms: float | None) -> dict[str, Any]:
     }
 
 
-def _statuses(results: Iterable[Told]) -> Counter[str]:
+def _statuses(results: Iterable[FinalReply]) -> Counter[str]:
     return Counter(COUNTED.get(result.status, "unknown") for result in results)
 
 

@@ -37,7 +37,7 @@ from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, Stopped
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling
-from projections.chat.checker import Past
+from projections.chat.checker import MembershipChecker
 from projections.rooms.checker import Seen, check_rooms
 
 VIOLATIONS_SHOWN_MAX = 20
@@ -200,7 +200,7 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
-    others = LogInvariantChecker(), Past()
+    others = LogInvariantChecker(), MembershipChecker()
     broken: list[BrokenRule] = []
 
     def batches() -> Iterator[Batch]:

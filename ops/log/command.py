@@ -23,7 +23,7 @@ from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows, print_timed_table
 from ops.terminal.streams import rest
-from projections.rooms.export import Exporter, Row
+from projections.rooms.export import EventExporter, Row
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
 TAIL_EVENTS_MAX = 100_000
@@ -32,7 +32,7 @@ PORTION_EVENTS = 1_000
 """The number of events that the child process sends per message."""
 
 _Event = TypeVar("_Event")
-_Convert: TypeAlias = Callable[[Exporter, Batch], Iterator[_Event]]
+_Convert: TypeAlias = Callable[[EventExporter, Batch], Iterator[_Event]]
 _Chunk = TypeVar("_Chunk")
 
 data_dir_argument = click.argument("data_dir", type=LOG_DIRECTORY)
@@ -73,7 +73,7 @@ def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
     """
     read = partial(_tail, data_dir, lines, follow)
     if output == TABLE:
-        for events in _while_stdout_open(all_from_child(data_dir, partial(read, Exporter.feed))):
+        for events in _while_stdout_open(all_from_child(data_dir, partial(read, EventExporter.feed))):
             _print_table(events)
     else:
         _print_text(data_dir, partial(read, _rows), output)
@@ -97,7 +97,7 @@ def show(data_dir: Path, seq: int, last_seq: int | None, output: str) -> None:
         raise click.UsageError(f"LAST_SEQ {end} is before SEQ {seq}")
     read = partial(_between, data_dir, seq, end)
     if output == TABLE:
-        _print_table(chain.from_iterable(all_from_child(data_dir, partial(read, Exporter.feed))))
+        _print_table(chain.from_iterable(all_from_child(data_dir, partial(read, EventExporter.feed))))
     else:
         _print_text(data_dir, partial(read, _rows), output)
 
@@ -127,7 +127,7 @@ log.add_command(checkpoint)
 
 def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
     """Yield the last events, then with `follow` the events of each new batch, and None at every poll."""
-    exporter = Exporter()
+    exporter = EventExporter()
     with closing(FollowedLog(data_dir, partial(click.echo, err=True))) as log:
         first_seq = log.commit_seq() - lines + 1
         yield tuple(deque(_events(exporter, log.news(), first_seq, convert), maxlen=lines))
@@ -160,13 +160,13 @@ def _between(
         if last_seq is not None and last_seq > commit_seq:
             raise Stopped(f"{data_dir} is committed up to seq {commit_seq}; {last_seq} is not there yet", USAGE)
         number = None if last_seq is None else last_seq - first_seq + 1
-        events = islice(_events(Exporter(), committed(log), first_seq, convert), number)
+        events = islice(_events(EventExporter(), committed(log), first_seq, convert), number)
         while chunk := tuple(islice(events, PORTION_EVENTS)):
             yield chunk
 
 
 def _events(
-    exporter: Exporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[_Event]
+    exporter: EventExporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[_Event]
 ) -> Iterator[_Event]:
     """Yield the events from `first_seq` on, converted by `convert`."""
     for batch in batches:
@@ -192,7 +192,7 @@ def _print_text(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None
     sys.stdout.flush()
 
 
-def _rows(exporter: Exporter, batch: Batch) -> Iterator[Row]:
+def _rows(exporter: EventExporter, batch: Batch) -> Iterator[Row]:
     return exporter.rows(batch, json_encoder())
 
 

@@ -14,7 +14,7 @@ from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import NAME, Command
 from projections.rooms.allocation_history import AllocationChange, AllocationHistory
 from projections.rooms.allocations import CONFIRMED, Allocation
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.limits import ID_MAX
 
 _OPTIONS = (
@@ -33,7 +33,7 @@ class AllocationFilter(NamedTuple):
     room: str | None
     include_ended: bool
 
-    def check(self, history: Chronicle) -> None:
+    def check(self, history: RequestHistory) -> None:
         """Raise Stopped if the log does not know the term, room or program, which is probably mistyped."""
         if self.term is not None:
             require_term(self.term, history.terms)
@@ -44,7 +44,7 @@ class AllocationFilter(NamedTuple):
         if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
             raise Stopped(f"no program {self.program} has had rooms up to this point", USAGE)
 
-    def allocations(self, history: Chronicle) -> Iterator[Allocation]:
+    def allocations(self, history: RequestHistory) -> Iterator[Allocation]:
         query = AllocationHistory(history)
         for term in self._terms(history):
             if self.include_ended and self.room is not None:
@@ -54,14 +54,14 @@ class AllocationFilter(NamedTuple):
                 if (self.include_ended or allocation.state == CONFIRMED) and self._has_owner(allocation):
                     yield allocation
 
-    def changes(self, history: Chronicle, since_seq: int) -> Iterator[AllocationChange]:
+    def changes(self, history: RequestHistory, since_seq: int) -> Iterator[AllocationChange]:
         query = AllocationHistory(history)
         for term in self._terms(history):
             for change in query.changes(term, since_seq, self.room, every_step=self.include_ended):
                 if self._has_owner(change.allocation):
                     yield change
 
-    def _terms(self, history: Chronicle) -> list[str]:
+    def _terms(self, history: RequestHistory) -> list[str]:
         return list(history.terms) if self.term is None else [self.term]
 
     def _has_owner(self, allocation: Allocation) -> bool:

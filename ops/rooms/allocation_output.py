@@ -12,7 +12,7 @@ from ops.terminal.output import TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
 from projections.rooms.allocation_history import AllocationChange
 from projections.rooms.allocations import Allocation
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.hours import hours_in_short, hours_of
 
 FIELDS: Final = tuple(Allocation.__dataclass_fields__)
@@ -35,7 +35,7 @@ _required_values: Final = attrgetter(*_REQUIRED_FIELDS)
 _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
-def print_allocations(history: Chronicle, selected: AllocationFilter, output: str) -> None:
+def print_allocations(history: RequestHistory, selected: AllocationFilter, output: str) -> None:
     """Print the selected allocations. CSV and XLSX have CORRECTION_FIELDS only if the log has moved any room."""
     allocations = selected.allocations(history)
     if output == TABLE:

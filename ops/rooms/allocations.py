@@ -12,8 +12,8 @@ from ops.rooms.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.allocation_output import print_allocations, print_records, time_cell
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
-from projections.rooms.allocation_history import AllocationHistory, TermUse
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.allocation_history import AllocationHistory, TermSummary
+from projections.rooms.chronicle import RequestHistory
 
 TERM_COLUMNS = ("term", "state", "opened", "closed", "allocations", "classrooms", "labs")
 TERM_FIELDS = (
@@ -58,11 +58,11 @@ def allocations(cluster: ClusterOptions, at: LogPoint | None, selected: Allocati
       aulario allocations cluster/server-a --room B01-L01 --all
     """
 
-    def checked(history: Chronicle) -> Chronicle:
+    def checked(history: RequestHistory) -> RequestHistory:
         selected.check(history)
         return history
 
-    history = from_longest_log(cluster, Chronicle(), checked, at=at)
+    history = from_longest_log(cluster, RequestHistory(), checked, at=at)
     print_allocations(history, selected, output)
 
 
@@ -81,14 +81,14 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
     """
     row = _term_row if output == TABLE else _term_fields
 
-    def rows(history: Chronicle) -> list[dict[str, Any]]:
+    def rows(history: RequestHistory) -> list[dict[str, Any]]:
         return [row(name, use) for name, use in AllocationHistory(history).use().items()]
 
-    terms = from_longest_log(cluster, Chronicle(), rows)
+    terms = from_longest_log(cluster, RequestHistory(), rows)
     print_records(terms, TERM_COLUMNS if output == TABLE else TERM_FIELDS, output)
 
 
-def _term_fields(name: str, use: TermUse) -> dict[str, Any]:
+def _term_fields(name: str, use: TermSummary) -> dict[str, Any]:
     state = "open" if use.closed is None else "closed"
     values = (
         name, state, use.opened, use.closed, use.closed_by, use.allocations, use.classrooms, use.labs, *use.totals,
@@ -96,7 +96,7 @@ def _term_fields(name: str, use: TermUse) -> dict[str, Any]:
     return dict(zip(TERM_FIELDS, values, strict=True))
 
 
-def _term_row(name: str, use: TermUse) -> dict[str, Any]:
+def _term_row(name: str, use: TermSummary) -> dict[str, Any]:
     classrooms, labs = use.totals
     return {
         **_term_fields(name, use),

@@ -10,7 +10,7 @@ from nodes.rooms.clients.program import NoAnswer, TimeLimit, ask
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, Security
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 
 ANSWER_SLACK_US: Final = 2_000_000
 """How much longer a program waits than its faculty's own timeout."""
@@ -34,12 +34,12 @@ def ask_faculty(
     return reply.res, reply.elapsed_us
 
 
-def lacks_hours(asked: Fit | None, answered: Fit | None) -> bool:
+def lacks_hours(asked: Requirements | None, answered: Requirements | None) -> bool:
     """Return whether the result lacks the requested meeting times, because an older faculty or server ignored them."""
     return bool((asked or ANY).hours and not (answered or ANY).hours)
 
 
-def ignored_note(asked: Fit | None, answered: Fit | None) -> str | None:
+def ignored_note(asked: Requirements | None, answered: Requirements | None) -> str | None:
     """Return a warning if an older version ignored some of the request's requirements, otherwise None."""
     if lacks_hours(asked, answered):
         return FOR_WHOLE_WEEK

@@ -9,10 +9,10 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Final
 
 from ops.terminal.output import printable
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.hours import DAYS, clock
 from projections.rooms.names import in_order
-from projections.rooms.use import Use
+from projections.rooms.use import Utilization
 from projections.rooms.week import Meeting
 from projections.rooms.weeks import week_texts
 
@@ -28,7 +28,7 @@ BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
 FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")
 
 
-def calendar_file(past: Chronicle, meetings: Iterable[Meeting], first: date, last: date) -> str:
+def calendar_file(past: RequestHistory, meetings: Iterable[Meeting], first: date, last: date) -> str:
     """Return the meetings as an iCalendar file, for a term that runs from `first` to `last`.
 
     - Meetings of one request at the same time of day form one weekly event.
@@ -49,7 +49,7 @@ def calendar_file(past: Chronicle, meetings: Iterable[Meeting], first: date, las
     return "".join(f"{_folded(line)}\r\n" for line in (*lines, "END:VCALENDAR"))
 
 
-def _id(history: Chronicle, meeting: Meeting) -> str:
+def _id(history: RequestHistory, meeting: Meeting) -> str:
     """Return a permanent event id. It includes the request number, since a later term may reuse a transaction id."""
     row = history.row_of(meeting.request)
     assert row is not None, "every meeting belongs to a request"
@@ -119,7 +119,7 @@ def row_of(meeting: Meeting) -> Mapping[str, Any]:
     }  # fmt: skip
 
 
-def figures(use: Use) -> Sequence[float | None]:
+def figures(use: Utilization) -> Sequence[float | None]:
     """Return the values for the FIGURES columns, in hours per week and percent."""
     filled = None if use.filled is None else _rounded(100 * use.filled)
     hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))

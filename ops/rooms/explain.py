@@ -18,13 +18,13 @@ from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
 from ops.web.texts import texts_of
-from projections.rooms.campus import CLOSED, Campus, Tenant
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.fit import Fit
+from projections.rooms.campus import CLOSED, RoomOccupant, RoomStatusQuery
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hour_texts, weeks_in
-from projections.rooms.reasons import Reason, reason_of
-from projections.rooms.requests import Requests, Story
-from projections.rooms.taken import Occupant
+from projections.rooms.reasons import ResultExplanation, reason_of
+from projections.rooms.requests import RequestLifecycle, RequestQuery
+from projections.rooms.taken import BlockingRequest
 from projections.rooms.weeks import week_texts
 
 SHOWN_MAX = 10
@@ -34,9 +34,9 @@ LANGUAGE = "en"
 class Explained(NamedTuple):
     """A request, the reason for its result, and the competing requests."""
 
-    story: Story
-    reason: Reason
-    others: Sequence[Story]
+    story: RequestLifecycle
+    reason: ResultExplanation
+    others: Sequence[RequestLifecycle]
 
 
 class Explanations(NamedTuple):
@@ -66,10 +66,10 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
 
-    def read(history: Chronicle) -> Explanations:
+    def read(history: RequestHistory) -> Explanations:
         return _find(history, what)
 
-    found = from_longest_log(cluster, Chronicle(), read)
+    found = from_longest_log(cluster, RequestHistory(), read)
     if output == JSON:
         for one in found.explained:
             print_json(_fields(one))
@@ -83,13 +83,13 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     click.echo("\n\n".join(parts))
 
 
-def _find(history: Chronicle, what: str) -> Explanations:
+def _find(history: RequestHistory, what: str) -> Explanations:
     """Find the transaction, room or program `what`. Raise Stopped if there is none."""
-    requests = Requests(history)
+    requests = RequestQuery(history)
     stories = sorted(requests.with_id(what), reverse=True)
     about = None
     if not stories and (room := _room(history, what)) is not None:
-        tenures = Campus(history).history(room)
+        tenures = RoomStatusQuery(history).history(room)
         stories = [story for one in reversed(tenures) if (story := requests.story(one.request)) is not None]
         state = _state(history, room, was_allocated=bool(stories))
         about = f"{printable(room)} {state}.{_describe_reservation(history, room)}"
@@ -104,10 +104,10 @@ def _find(history: Chronicle, what: str) -> Explanations:
     return Explanations(explained, len(stories[SHOWN_MAX:]), about)
 
 
-def _state(history: Chronicle, room: str, *, was_allocated: bool) -> str:
+def _state(history: RequestHistory, room: str, *, was_allocated: bool) -> str:
     """Return a room's state in the open terms as a predicate, such as "is free"."""
-    campus, states = Campus(history), set[str]()
-    tenants: dict[Tenant, str] = {}
+    campus, states = RoomStatusQuery(history), set[str]()
+    tenants: dict[RoomOccupant, str] = {}
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
             singles = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
@@ -121,7 +121,7 @@ def _state(history: Chronicle, room: str, *, was_allocated: bool) -> str:
     is_shared, names_terms = any(tenant.hours for tenant in tenants), len(set(tenants.values())) > 1
     descriptions = []
     for tenant, term_name in islice(tenants.items(), SHOWN_MAX):
-        story = Requests(history).story(tenant.request)
+        story = RequestQuery(history).story(tenant.request)
         assert story is not None, "a room is given by a request"
         if is_shared:
             when = when_in_words(story.hours, texts_of(LANGUAGE)) if story.hours else "all week"
@@ -134,7 +134,7 @@ def _state(history: Chronicle, room: str, *, was_allocated: bool) -> str:
     return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
 
 
-def _describe_reservation(history: Chronicle, room: str) -> str:
+def _describe_reservation(history: RequestHistory, room: str) -> str:
     """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
     catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
     kept_for = {str(faculty): None for one in catalogs for also in one.offered if also.id == room
@@ -142,14 +142,14 @@ def _describe_reservation(history: Chronicle, room: str) -> str:
     return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
 
 
-def _room(history: Chronicle, name: str) -> str | None:
+def _room(history: RequestHistory, name: str) -> str | None:
     terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
     ids += [(former, term.catalog.ids[position]) for term in terms for former, position in term.former.items()]
     return next((room for called, room in ids if plain(called) == plain(name)), None)
 
 
-def _explained(history: Chronicle, requests: Requests, story: Story) -> Explained:
+def _explained(history: RequestHistory, requests: RequestQuery, story: RequestLifecycle) -> Explained:
     reason = reason_of(history, story.number)
     others = [other for number in reason.others if (other := requests.story(number)) is not None]
     return Explained(story, reason, others)
@@ -190,8 +190,8 @@ def _plain_fields(record: Any) -> dict[str, Any]:
 
 
 def _plain(value: Any) -> Any:
-    if isinstance(value, (Fit, Occupant)):
-        weeks = weeks_in(value.times if isinstance(value, Fit) else value.hours)
+    if isinstance(value, (Requirements, BlockingRequest)):
+        weeks = weeks_in(value.times if isinstance(value, Requirements) else value.hours)
         return value._asdict() | {"hours": hour_texts(value.hours), "weeks": week_texts(weeks)}
     if hasattr(value, "_asdict"):
         return _plain_fields(value)

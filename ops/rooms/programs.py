@@ -12,9 +12,9 @@ from ops.log.longest import from_longest_log, log_options
 from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.campus import Campus
+from projections.rooms.campus import RoomStatusQuery
 from projections.rooms.catalog import LAB
-from projections.rooms.chronicle import DENIED, RESULTS, Chronicle
+from projections.rooms.chronicle import DENIED, RESULTS, RequestHistory
 from projections.rooms.names import KnownNames
 
 _Program = tuple[int, int]
@@ -55,18 +55,18 @@ def list_programs(
       aulario program list --term 2026-1 -o xlsx > programs.xlsx
     """
 
-    def programs(history: Chronicle) -> Sequence[Mapping[str, Any]]:
+    def programs(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         if term is not None:
             require_term(term, history.terms)
         return _rows(history, default_term(cluster, history.terms) if term is None else term)
 
-    rows = from_longest_log(cluster, Chronicle(), programs)
+    rows = from_longest_log(cluster, RequestHistory(), programs)
     if output != JSON:
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
     print_rows(rows, COLUMNS, output)
 
 
-def _rows(history: Chronicle, term: str) -> Sequence[Mapping[str, Any]]:
+def _rows(history: RequestHistory, term: str) -> Sequence[Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
     wishes = {number: wish for number, wish in enumerate(history.wishes.values) if wish.term == term}
     denied = RESULTS.index(DENIED)
@@ -77,7 +77,7 @@ def _rows(history: Chronicle, term: str) -> Sequence[Mapping[str, Any]]:
             counts[_program_of(history, row)].update(asked)
     if term in history.terms:
         labs = {room.id for room in history.terms[term].catalog.single if room.kind == LAB}
-        for room, tenants in Campus(history).tenants(term).items():
+        for room, tenants in RoomStatusQuery(history).tenants(term).items():
             for program in {_program_of(history, history.row_of(one.request)) for one in tenants if not one.waits}:
                 counts[program]["labs" if room in labs else "classrooms"] += 1
     names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
@@ -92,6 +92,6 @@ def _rows(history: Chronicle, term: str) -> Sequence[Mapping[str, Any]]:
     ]  # fmt: skip
 
 
-def _program_of(history: Chronicle, row: int | None) -> _Program:
+def _program_of(history: RequestHistory, row: int | None) -> _Program:
     assert row is not None, "every occupied room belongs to a request"
     return history.asker_of(row)[:2]

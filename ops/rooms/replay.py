@@ -24,7 +24,7 @@ from ops.terminal.exits import INTEGRITY, USAGE, Stopped
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
 from ops.terminal.progress import progress
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.replay import VerifiedReplay
 
@@ -34,7 +34,7 @@ CHUNK_EVENTS: Final = 1_000
 class ReplayResult(NamedTuple):
     """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
 
-    history: Chronicle
+    history: RequestHistory
     digest: bytes
     since_seq: int | None
     uncommitted: int

@@ -16,7 +16,7 @@ from ops.rooms.slips import is_yes
 from ops.terminal.exits import REFUSED, Stopped
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import in_a_row, printable
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Answer, Proposal, Reserve
 from projections.rooms.limits import HOLD_MS_MAX
 
@@ -27,11 +27,11 @@ def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> in
     Raise Stopped if the program is unknown, because only its faculty can assign an id.
     """
 
-    def number(history: Chronicle) -> int | None:
+    def number(history: RequestHistory) -> int | None:
         found = (of for of in history.askers.values if of.faculty_id == faculty_id)
         return next((of.program_id for of in found if program in (of.program, history.programs[of[:2]])), None)
 
-    found = from_longest_log(cluster, Chronicle(), number)
+    found = from_longest_log(cluster, RequestHistory(), number)
     if found is None:
         known = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
         raise Stopped(f"{known}: send its first request without --review", REFUSED)

@@ -14,12 +14,12 @@ from ops.rooms.default_term import config_of_log, default_term, require_term, te
 from ops.rooms.when import hours_typed
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.campus import CLOSED, FREE, Campus, RoomState, Tenant
+from projections.rooms.campus import CLOSED, FREE, RoomOccupant, RoomState, RoomStatusQuery
 from projections.rooms.catalog import SEATS_MAX, Room
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.hours import Hours, do_meet, hour_texts
 from projections.rooms.names import spelling
-from projections.rooms.requests import Requests, Story
+from projections.rooms.requests import RequestLifecycle, RequestQuery
 
 COLUMNS = (
     "id", "kind", "building", "seats", "labels", "state", "faculty", "program", "transaction", "kept_for", "group",
@@ -66,24 +66,24 @@ def list_rooms(
         raise click.UsageError("give either --free or --taken")
     hours = hours_typed(when)
 
-    def rooms(history: Chronicle) -> Sequence[Mapping[str, Any]]:
+    def rooms(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         wanted = default_term(cluster, history.terms) if term is None else term
         # Today's configuration says nothing about the rooms at an earlier point.
         config = config_of_log(cluster) if wanted not in history.terms and at is None else None
         if config is not None and wanted in (config.term, *(config.terms or ())):
             return [_row(RoomState(room, FREE), None) for room in configured_catalog(config).rooms]
         require_term(wanted, history.terms)
-        single, tenants = Campus(history).rooms(wanted, hours=hours), Campus(history).tenants(wanted)
+        single, tenants = RoomStatusQuery(history).rooms(wanted, hours=hours), RoomStatusQuery(history).tenants(wanted)
         catalog = history.terms[wanted].catalog
         joined = [room for room in catalog.offered if room.parts]
         places = {room: position for position, room in enumerate(catalog.ids)}
         states = sorted((*single, *_joined(joined, single)), key=lambda one: places[one.room.id])
         return [
-            _row(state, None if number is None else Requests(history).story(number))
+            _row(state, None if number is None else RequestQuery(history).story(number))
             for state in states for number in _holders(state, tenants, hours)
         ]  # fmt: skip
 
-    found = from_longest_log(cluster, Chronicle(), rooms, at=at)
+    found = from_longest_log(cluster, RequestHistory(), rooms, at=at)
     chosen = [
         row for row in found
         if (not free or row["state"] == FREE)
@@ -114,7 +114,7 @@ def _joined(rooms: Iterable[Room], single: Iterable[RoomState]) -> Iterator[Room
         yield next((state for state in parts if state.state != FREE), parts[0])._replace(room=room)
 
 
-def _holders(state: RoomState, tenants: Mapping[str, Sequence[Tenant]], hours: Hours) -> Iterable[int | None]:
+def _holders(state: RoomState, tenants: Mapping[str, Sequence[RoomOccupant]], hours: Hours) -> Iterable[int | None]:
     """Return the distinct requests that occupy a room, ordered by meeting time, or a single None if there are none."""
     if state.request is not None and not hours:
         return (state.request,)
@@ -122,7 +122,7 @@ def _holders(state: RoomState, tenants: Mapping[str, Sequence[Tenant]], hours: H
     return dict.fromkeys(tenant.request for tenant in sorted(there) if do_meet(tenant.hours, hours)) or (None,)
 
 
-def _row(state: RoomState, story: Story | None) -> Mapping[str, Any]:
+def _row(state: RoomState, story: RequestLifecycle | None) -> Mapping[str, Any]:
     room = state.room
     return {
         "id": room.id, "kind": room.kind, "building": room.building, "seats": room.seats or None, "labels": room.labels,

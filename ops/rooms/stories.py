@@ -9,7 +9,7 @@ from ops.rooms.reasons import asked_in_words
 from ops.web.texts import Texts
 from projections.rooms.chronicle import CONFIRMED, DENIED, EXPIRED, REJECTED
 from projections.rooms.listing import SAMPLES_REPLACED
-from projections.rooms.requests import Ending, Story
+from projections.rooms.requests import EndEvent, RequestLifecycle
 
 ROW_CHANGED: Final = "its row in the list was changed"
 HOURS_CHANGED: Final = "its hours were changed"
@@ -27,7 +27,7 @@ class Step(NamedTuple):
     sentence: str
 
 
-def steps(story: Story, say: Texts) -> Iterator[Step]:
+def steps(story: RequestLifecycle, say: Texts) -> Iterator[Step]:
     """Yield the steps of a request's lifecycle in order."""
     asked = asked_in_words(say, story.asked_classrooms, story.asked_labs, story.fit)
     yield Step(*story.decided, say("story.fewer" if story.partial else "story.asked", rooms=asked))
@@ -48,7 +48,7 @@ def steps(story: Story, say: Texts) -> Iterator[Step]:
         yield Step(*story.ended[:2], say(f"story.{story.result}", who=who, why=why))
 
 
-def reason_in_words(ending: Ending, say: Texts) -> str:
+def reason_in_words(ending: EndEvent, say: Texts) -> str:
     """Return the reason for a release, or an empty string. Only Aulario's own reasons are translated."""
     reason = ending.reason or ""
     return say(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason

@@ -13,8 +13,8 @@ from ops.rooms.default_term import default_term, require_term, term_option
 from ops.rooms.when import hours_typed
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, print_rows
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.use import Use, Uses
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.use import Utilization, UtilizationQuery
 
 OF_ROOM: Final = ("building", "kind", "seats")
 
@@ -48,20 +48,20 @@ def use(
     """
     hours = hours_typed(when)
 
-    def read(history: Chronicle) -> tuple[Use, Sequence[Mapping[str, Any]]]:
+    def read(history: RequestHistory) -> tuple[Utilization, Sequence[Mapping[str, Any]]]:
         wanted = default_term(cluster, history.terms) if term is None else term
         require_term(wanted, history.terms)
-        uses = Uses(history, wanted, hours)
+        uses = UtilizationQuery(history, wanted, hours)
         return uses.whole(), list(_rows(uses, by))
 
-    whole, rows = from_longest_log(cluster, Chronicle(), read)
+    whole, rows = from_longest_log(cluster, RequestHistory(), read)
     _, _, used, filled, _ = figures(whole)
     seats = "" if filled is None else f", and {filled} % of their seats then"
     click.echo(f"{count(whole.rooms, 'room')}: {used} % of the hours are used{seats}", err=True)
     print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
 
 
-def _rows(uses: Uses, by: str) -> Iterator[Mapping[str, Any]]:
+def _rows(uses: UtilizationQuery, by: str) -> Iterator[Mapping[str, Any]]:
     if by == ROOM:
         for room, one in uses.by_room().items():
             about = {ROOM: room.id, "building": room.building, "kind": room.kind, "seats": room.seats or None}

@@ -18,7 +18,7 @@ from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.exits import USAGE, Stopped
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.names import spelling
 from projections.rooms.week import Meeting, week_of
 
@@ -75,13 +75,13 @@ def week(
     if output == ICS and (first is None or last is None or first > last):
         raise click.UsageError("a calendar file needs the term's first and last day: --from 2026-08-03 --to 2026-11-28")
 
-    def read(history: Chronicle) -> tuple[Sequence[Mapping[str, Any]], str]:
+    def read(history: RequestHistory) -> tuple[Sequence[Mapping[str, Any]], str]:
         wanted = default_term(cluster, history.terms) if term is None else term
         meetings = _week(history, wanted, room, building, program)
         calendar = "" if first is None or last is None else calendar_file(history, meetings, first.date(), last.date())
         return [row_of(one) for one in meetings], calendar
 
-    rows, calendar = from_longest_log(cluster, Chronicle(), read, at=at)
+    rows, calendar = from_longest_log(cluster, RequestHistory(), read, at=at)
     if output == ICS:
         click.echo(calendar.encode(), nl=False)
     elif output == TABLE:
@@ -93,7 +93,7 @@ def week(
 
 
 def _week(
-    history: Chronicle, term: str, room: str | None, building: str | None, program: str | None
+    history: RequestHistory, term: str, room: str | None, building: str | None, program: str | None
 ) -> Sequence[Meeting]:
     """Return the meetings that match the filters. Raise Stopped for an unknown term, room, building or program."""
     require_term(term, history.terms)

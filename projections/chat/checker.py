@@ -14,12 +14,12 @@ from projections.chat.registry import NAME
 
 def check_registry(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every invariant violation in a committed log. `batches` must start at the first event."""
-    past = Past()
+    past = MembershipChecker()
     for batch in batches:
         yield from past.broken_by(batch)
 
 
-class Past:
+class MembershipChecker:
     """Incremental checker that tracks the groups, memberships and epoch seen so far."""
 
     def __init__(self) -> None:

@@ -79,7 +79,7 @@ class Confirm(NamedTuple):
 Request: TypeAlias = CreateGroup | DestroyGroup | CreateUser | DestroyUser | Join | Leave | BeginEpoch | Confirm
 
 
-class Command(NamedTuple):
+class RegistryCommand(NamedTuple):
     """A request and the actor who made it."""
 
     actor: str
@@ -99,7 +99,7 @@ Outcome = RegistryAnswer
 _DONE: Final = RegistryAnswer(OK)
 
 
-class Registry:
+class GroupRegistry:
     """State machine (es.machine.Machine) of groups, users and lock service epochs."""
 
     name = NAME
@@ -116,10 +116,10 @@ class Registry:
         self._epochs_by_run: dict[str, int] = {}
         """Epochs of recent lock services by run id. A service's retry may arrive after its successor has started."""
 
-    def fresh(self) -> Registry:
-        return Registry()
+    def fresh(self) -> GroupRegistry:
+        return GroupRegistry()
 
-    def decide(self, command: Command, now_us: int) -> Decision:
+    def decide(self, command: RegistryCommand, now_us: int) -> Decision:
         if isinstance(command.request, Confirm):
             return ReadResult(RegistryAnswer(OK, epoch=self.epoch))
         found = self._decide(command.request)

@@ -12,18 +12,18 @@ from typing import Final, NamedTuple
 
 from projections.rooms import chronicle
 from projections.rooms.allocations import CLOSED, MOVED, RELEASED, Allocation
-from projections.rooms.chronicle import RESULTS, Chronicle
-from projections.rooms.chronicle_records import Move
+from projections.rooms.chronicle import RESULTS, RequestHistory
+from projections.rooms.chronicle_records import MoveRecord
 from projections.rooms.events import faculty_actor
-from projections.rooms.policy import Selection, corrected
+from projections.rooms.policy import RoomSelection, corrected
 from projections.rooms.term_rooms import TermRooms
 
 ADDED: Final = "added"
 RENAMED: Final = "renamed"
-_NO_ROOMS: Final = Selection((), (), ())
+_NO_ROOMS: Final = RoomSelection((), (), ())
 
 
-class TermUse(NamedTuple):
+class TermSummary(NamedTuple):
     """A term and the totals of its allocations, without released ones.
 
     `opened` and `closed` are log times in µs. `classrooms` and `labs` count allocated single rooms; `totals` counts all
@@ -61,7 +61,7 @@ class _Stage(NamedTuple):
     """The rooms that an allocation has from the event `seq` until its next stage."""
 
     seq: int
-    rooms: Selection
+    rooms: RoomSelection
 
     @property
     def positions(self) -> tuple[int, ...]:
@@ -79,9 +79,9 @@ class _Stage(NamedTuple):
 class AllocationHistory:
     """Query the allocations in a request history. Create a new query after more events have been applied."""
 
-    def __init__(self, past: Chronicle) -> None:
+    def __init__(self, past: RequestHistory) -> None:
         self._history = past
-        self._moves: defaultdict[int, list[Move]] = defaultdict(list)
+        self._moves: defaultdict[int, list[MoveRecord]] = defaultdict(list)
         for move in past.moves:
             self._moves[move.row].append(move)
 
@@ -150,14 +150,14 @@ class AllocationHistory:
                 changes.append(self._change(row, rooms, steps))
         return sorted(changes, key=attrgetter("changed_seq"))
 
-    def use(self) -> Mapping[str, TermUse]:
+    def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
         history, released = self._history, RESULTS.index(chronicle.RELEASED)
         totals = {}
         for name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
             kept = [self._stages(row)[-1].rooms for row in self._rows.get(name, ()) if history.result[row] != released]
-            totals[name] = TermUse(
+            totals[name] = TermSummary(
                 opened=history.ts_us(term.opened_seq),
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
                 closed_by=None if closed_seq is None else self._cause(closed_seq)[0],

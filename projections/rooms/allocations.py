@@ -1,6 +1,6 @@
 """A read model of every allocation ever confirmed (A17), built from a log's exported events.
 
-Commands and pages get the same results from a `Chronicle` instead (`projections.rooms.allocation_history`).
+Commands and pages get the same results from a `RequestHistory` instead (`projections.rooms.allocation_history`).
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class Allocation:
 
 
 @dataclass(slots=True)
-class TermState:
+class TermAllocations:
     """A term and its allocations, in confirmation order.
 
     `opened` and `closed` are log times in µs. `rooms` holds every room the term ever had, while `classrooms` and `labs`
@@ -115,22 +115,22 @@ class TermState:
         return sum(self.parts.get(room, 1) for room in rooms)
 
 
-class Allocations:
+class AllocationsFromExport:
     """Build the terms and their allocations from exported events. Only `take` modifies the state."""
 
     def __init__(self) -> None:
-        self.terms: dict[str, TermState] = {}
+        self.terms: dict[str, TermAllocations] = {}
         """Terms by name, in opening order."""
         self._faculties: dict[int, str] = {}
         self._held: dict[Transaction, Mapping[str, Any]] = {}
         self._active: dict[Transaction, Allocation] = {}
 
     def take(self, event: Mapping[str, Any]) -> None:
-        """Apply the next event from `projections.rooms.export.Exporter`, starting at sequence number 1."""
+        """Apply the next event from `projections.rooms.export.EventExporter`, starting at sequence number 1."""
         body = event["body"]
         match event["type"]:
             case "TermOpened":
-                opened = self.terms[body["term"]] = TermState(body["term"], event["ts"], frozenset(), 0, 0)
+                opened = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
                 opened.list_rooms(body["rooms"])
             case "TermRelisted":
                 self.terms[body["term"]].list_rooms(body["rooms"])
@@ -182,7 +182,7 @@ class Allocations:
         self._active[_transaction(held)] = confirmed
         self.terms[confirmed.term].allocations.append(confirmed)
 
-    def _close(self, term: TermState, event: Mapping[str, Any]) -> None:
+    def _close(self, term: TermAllocations, event: Mapping[str, Any]) -> None:
         term.closed, term.closed_by = event["ts"], event["actor"]
         for allocation in term.allocations:
             if allocation.state == CONFIRMED:

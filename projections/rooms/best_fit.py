@@ -1,4 +1,4 @@
-"""The policy for requests with requirements such as capacity, features or meeting times (`fit.Fit`).
+"""The policy for requests with requirements such as capacity, features or meeting times (`fit.Requirements`).
 
 Labels are compared in normalized form (`names.spelling`). A room's building and its id also count as labels. Sets of
 rooms are bitmasks with one bit per catalog position.
@@ -13,12 +13,12 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from projections.rooms.catalog import LAB, Catalog, positions_in
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 from projections.rooms.names import spelling
-from projections.rooms.policy import BEST_FIT, Policy, Selection
+from projections.rooms.policy import BEST_FIT, Policy, RoomSelection
 
 
-class Place(NamedTuple):
+class RoomGroup(NamedTuple):
     """The rooms of a building or of the whole catalog, including joined rooms.
 
     They are stored as a bitmask, as positions in catalog order, and as positions sorted by capacity.
@@ -29,15 +29,15 @@ class Place(NamedTuple):
     by_seats: Sequence[int]
 
 
-class Index(NamedTuple):
+class CatalogIndex(NamedTuple):
     """Lookup tables for searching a catalog.
 
     `labelled` maps each label to its rooms. `seats` lists the distinct capacities in ascending order, and `with_seats`
     holds the rooms with at least each of those capacities.
     """
 
-    everywhere: Place
-    buildings: Sequence[Place]
+    everywhere: RoomGroup
+    buildings: Sequence[RoomGroup]
     labs: int
     joined: int
     labelled: Mapping[str, int]
@@ -46,7 +46,7 @@ class Index(NamedTuple):
 
 
 @lru_cache(maxsize=16)
-def index_of(catalog: Catalog) -> Index:
+def index_of(catalog: Catalog) -> CatalogIndex:
     """Return the search index of a catalog. It is built on first use, because most terms never need one."""
     rooms = {position: room for position, room in enumerate(catalog.rooms) if position not in catalog.missing}
     labelled: defaultdict[str, int] = defaultdict(int)
@@ -57,7 +57,7 @@ def index_of(catalog: Catalog) -> Index:
     for position in rooms:
         buildings[catalog.building_at[position]].append(position)
     seats = sorted({room.seats for room in rooms.values()})
-    return Index(
+    return CatalogIndex(
         everywhere=_place(catalog, list(rooms)),
         buildings=[_place(catalog, positions) for positions in buildings],
         labs=_bitmask(position for position, room in rooms.items() if room.kind == LAB),
@@ -68,15 +68,17 @@ def index_of(catalog: Catalog) -> Index:
     )
 
 
-def _place(catalog: Catalog, positions: Sequence[int]) -> Place:
-    return Place(_bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats))
+def _place(catalog: Catalog, positions: Sequence[int]) -> RoomGroup:
+    return RoomGroup(
+        _bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats)
+    )
 
 
 def _bitmask(positions: Iterable[int]) -> int:
     return sum(1 << position for position in positions)
 
 
-def suited(catalog: Catalog, fit: Fit) -> int:
+def suited(catalog: Catalog, fit: Requirements) -> int:
     """Return the rooms that have the required capacity and labels, whether free or not."""
     index = index_of(catalog)
     found = index.everywhere.rooms
@@ -88,7 +90,7 @@ def suited(catalog: Catalog, fit: Fit) -> int:
     return found
 
 
-def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Fit) -> int:
+def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> int:
     """Return the suitable rooms, free or not, that are reserved for other faculties.
 
     Labs are included only if `labs` is not zero.
@@ -97,7 +99,7 @@ def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Fit) -> int:
     return found if labs else found & ~index_of(catalog).labs
 
 
-def available(catalog: Catalog, free: int, fit: Fit) -> int:
+def available(catalog: Catalog, free: int, fit: Requirements) -> int:
     """Return the suitable rooms that are free. A joined room is free if all its parts are."""
     found = suited(catalog, fit)
     joined = found & index_of(catalog).joined
@@ -116,11 +118,11 @@ class _RoomPool:
         self._rooms = sum(self._levels)
         self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
 
-    def has(self, count: int, place: Place) -> bool:
+    def has(self, count: int, place: RoomGroup) -> bool:
         """Return whether `place` has at least `count` rooms of the pool, even if joined rooms among them overlap."""
         return (self._rooms & place.rooms).bit_count() >= count
 
-    def best(self, count: int, place: Place) -> Sequence[_Ranked]:
+    def best(self, count: int, place: RoomGroup) -> Sequence[_Ranked]:
         """Return up to `count` of the best rooms in `place`, no two of which overlap."""
         chosen: list[_Ranked] = []
         if not count:
@@ -141,8 +143,8 @@ _Ranked = tuple[int, int]
 
 
 def best_fit(
-    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Fit = ANY
-) -> Selection | None:
+    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements = ANY
+) -> RoomSelection | None:
     """Choose among the free rooms that meet the requirements, or return None if the request must be denied.
 
     The criteria, in order of priority:
@@ -168,22 +170,22 @@ def best_fit(
     best: Sequence[Sequence[_Ranked]] = rooms, real_labs
     best = _in_one_building(catalog, fit, (of_classrooms, of_labs), best) or best
     chosen, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best)
-    return Selection(chosen[:classrooms], chosen_labs, chosen[classrooms:])
+    return RoomSelection(chosen[:classrooms], chosen_labs, chosen[classrooms:])
 
 
 BY_FIT: Final = Policy(2, BEST_FIT, best_fit)
 
 
 def choose(
-    policy: Policy, catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Fit | None
-) -> Selection | None:
+    policy: Policy, catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements | None
+) -> RoomSelection | None:
     """Choose rooms with `policy`, or with `best_fit` if the request has requirements (`fit`)."""
     if fit is None:
         return policy.choose(catalog, free, classrooms, labs, partial)
     return best_fit(catalog, free, classrooms, labs, partial, fit)
 
 
-def _levels(index: Index, found: int, wishes: Sequence[str]) -> Sequence[int]:
+def _levels(index: CatalogIndex, found: int, wishes: Sequence[str]) -> Sequence[int]:
     """Group rooms into levels: most matched preferences first, and within those, single rooms before joined rooms."""
     met = [found]
     for wish in wishes:
@@ -193,7 +195,7 @@ def _levels(index: Index, found: int, wishes: Sequence[str]) -> Sequence[int]:
 
 
 def _in_one_building(
-    catalog: Catalog, fit: Fit, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
+    catalog: Catalog, fit: Requirements, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
     """Return a selection within one building that is as good as the overall `best`, or None if there is none."""
     wanted = [[level for level, _ in ranked] for ranked in best]

@@ -1,4 +1,4 @@
-"""Enforce the quotas in `limits.Bounds`.
+"""Enforce the quotas in `limits.Quotas`.
 
 A quota that frees up by itself produces BUSY, and the client should retry. Any other quota produces LIMIT_REACHED, with
 a message that says how to resolve it.
@@ -10,56 +10,56 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve
 from projections.rooms.inventory import Inventory
-from projections.rooms.limits import CATALOGS_MAX, Bounds
-from projections.rooms.shares import Share
+from projections.rooms.limits import CATALOGS_MAX, Quotas
+from projections.rooms.shares import UsageCounters
 from projections.rooms.term import Term
 
 
-class Lack(NamedTuple):
+class QuotaRefusal(NamedTuple):
     """The error code and message for an exceeded quota."""
 
     code: str
     reason: str
 
 
-_HOLDS: Final = Lack(BUSY, "too many proposals are waiting for an answer; try again later")
-NOT_EXPIRED_YET: Final = Lack(
+_HOLDS: Final = QuotaRefusal(BUSY, "too many proposals are waiting for an answer; try again later")
+NOT_EXPIRED_YET: Final = QuotaRefusal(
     BUSY, "suitable rooms may still be held by proposals that have just expired; try again shortly"
 )
-_IN_TERM: Final = Lack(
+_IN_TERM: Final = QuotaRefusal(
     LIMIT_REACHED,
     "transaction quota for this term (semester) reached by this program or faculty; others are unaffected. "
     "A registrar can close the term",
 )
-_TRANSACTIONS: Final = Lack(
+_TRANSACTIONS: Final = QuotaRefusal(
     LIMIT_REACHED,
     "total transaction quota reached by this program or faculty; a registrar can close terms that are over",
 )
-_OPEN_TERMS: Final = Lack(
+_OPEN_TERMS: Final = QuotaRefusal(
     LIMIT_REACHED,
     "quota of open terms reached by this program or faculty; use an open term (semester), "
     "or ask a registrar to close terms that are over",
 )
-_TERMS_EVER: Final = Lack(
+_TERMS_EVER: Final = QuotaRefusal(
     LIMIT_REACHED, "lifetime quota of terms reached by this program or faculty; use an open term (semester)"
 )
-_CATALOGS: Final = Lack(
+_CATALOGS: Final = QuotaRefusal(
     LIMIT_REACHED, f"limit of {CATALOGS_MAX} room catalogs reached; an operator can configure a previously used one"
 )
-_LISTS: Final = Lack(
+_LISTS: Final = QuotaRefusal(
     LIMIT_REACHED,
     "limit of terms, room lists or transactions reached; close terms that are over, or reuse an earlier room list",
 )
-_FACULTIES: Final = Lack(LIMIT_REACHED, "limit of faculties reached; use a faculty that is already registered")
-NO_MORE_PROGRAMS: Final = Lack(
+_FACULTIES: Final = QuotaRefusal(LIMIT_REACHED, "limit of faculties reached; use a faculty that is already registered")
+NO_MORE_PROGRAMS: Final = QuotaRefusal(
     LIMIT_REACHED, "quota of programs reached by this faculty; use a program that is already registered"
 )
 """Faculty processes also send this refusal."""
 
 
 def lack_for(
-    state: Inventory, bounds: Bounds, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
-) -> Lack | None:
+    state: Inventory, bounds: Quotas, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
+) -> QuotaRefusal | None:
     """Return the refusal if a new transaction would exceed a quota, otherwise None.
 
     `term` is None if the transaction would open its term with the catalog `catalog_id`. `is_known` is true if its
@@ -81,7 +81,7 @@ def lack_for(
     return None if is_known else _check_name_quotas(state, bounds, command.faculty_id, faculty)
 
 
-def lack_for_list(state: Inventory, bounds: Bounds, *, is_new_term: bool, is_new_list: bool) -> Lack | None:
+def lack_for_list(state: Inventory, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
     """Return the refusal if an operator's command would exceed a quota, otherwise None.
 
     Operators are not charged to any faculty's share.
@@ -92,8 +92,8 @@ def lack_for_list(state: Inventory, bounds: Bounds, *, is_new_term: bool, is_new
 
 
 def _check_term_quotas(
-    state: Inventory, bounds: Bounds, catalog_id: str, faculty: Share, program: Share
-) -> Lack | None:
+    state: Inventory, bounds: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
+) -> QuotaRefusal | None:
     if len(state.terms) + faculty.open_terms + program.open_terms >= bounds.open_terms_max:
         return _OPEN_TERMS
     if state.terms_ever + faculty.terms_ever + program.terms_ever >= bounds.terms_ever_max:
@@ -103,7 +103,9 @@ def _check_term_quotas(
     return None
 
 
-def _check_name_quotas(state: Inventory, bounds: Bounds, faculty_id: int, faculty: Share) -> Lack | None:
+def _check_name_quotas(
+    state: Inventory, bounds: Quotas, faculty_id: int, faculty: UsageCounters
+) -> QuotaRefusal | None:
     if faculty_id not in state.faculties and len(state.faculties) >= bounds.faculties_max:
         return _FACULTIES
     return NO_MORE_PROGRAMS if len(state.programs) + faculty.programs >= bounds.programs_max else None

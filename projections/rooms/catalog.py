@@ -19,8 +19,8 @@ import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
 from es.names import composed, is_name, name_fault
-from projections.rooms.catalog_rows import PLAIN_FIELDS, Rows, kept_rooms, plain_rows, rooms_of, rows_of
-from projections.rooms.catalog_rows import Faculty as Faculty
+from projections.rooms.catalog_rows import PLAIN_FIELDS, CatalogRows, kept_rooms, plain_rows, rooms_of, rows_of
+from projections.rooms.catalog_rows import OwningFaculty as OwningFaculty
 from projections.rooms.catalog_rows import Room as Room
 from projections.rooms.limits import BUILDINGS_MAX, LABELS_MAX, ROOMS_MAX
 
@@ -113,7 +113,7 @@ class Catalog:
         return _validate_and_build(tuple(sorted(rooms, key=_order)), frozenset())
 
     @staticmethod
-    def from_rows(rows: Rows) -> Catalog:
+    def from_rows(rows: CatalogRows) -> Catalog:
         """Rebuild a catalog from its stored `rows`."""
         return _build(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
 
@@ -172,7 +172,7 @@ class Catalog:
         return self.catalog_id == default_catalog().catalog_id
 
     @property
-    def rows(self) -> Rows:
+    def rows(self) -> CatalogRows:
         """The catalog in the format stored in its event."""
         return _rows(self.rooms, self.missing)
 
@@ -193,18 +193,18 @@ def _order(room: Room) -> tuple[bool, str, str]:
     return bool(room.parts), room.building, room.id
 
 
-def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> Rows:
+def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
     is_plain = not missing and not any(room.labels or room.parts or room.kept_for for room in rooms)
     return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_order) else rows_of(rooms, missing)
 
 
-def _packed(rows: Rows) -> bytes:
+def _packed(rows: CatalogRows) -> bytes:
     data: bytes = msgpack.packb(rows.to_plain() if rows.words else rows.rooms)
     return data
 
 
-def _id_of(rows: Rows) -> str:
+def _id_of(rows: CatalogRows) -> str:
     return sha256(_packed(rows)).hexdigest()[:32]
 
 

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 Row: TypeAlias = tuple[Any, ...]
 
 
-class Faculty(NamedTuple):
+class OwningFaculty(NamedTuple):
     """A faculty for which rooms are reserved. Requests are matched by id; the name is only for display."""
 
     faculty_id: int
@@ -39,10 +39,10 @@ class Room(NamedTuple):
     seats: int
     labels: tuple[str, ...] = ()
     parts: tuple[str, ...] = ()
-    kept_for: tuple[Faculty, ...] = ()
+    kept_for: tuple[OwningFaculty, ...] = ()
 
 
-class Rows(NamedTuple):
+class CatalogRows(NamedTuple):
     """A serialized catalog, with one row per room in position order.
 
     If the string table `words` is not empty, a row's kind, building and labels are indexes into it, and its parts are
@@ -66,12 +66,12 @@ PLAIN_FIELDS: Final = 4
 """The number of fields per room in the version 1 format."""
 
 
-def plain_rows(rooms: Iterable[Room]) -> Rows:
+def plain_rows(rooms: Iterable[Room]) -> CatalogRows:
     """Serialize rooms in the version 1 format, which has no labels, parts or `kept_for`."""
-    return Rows(tuple(room[:PLAIN_FIELDS] for room in rooms))
+    return CatalogRows(tuple(room[:PLAIN_FIELDS] for room in rooms))
 
 
-def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> Rows:
+def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
     """Serialize rooms in the string table format, which can hold every field."""
     words: dict[str, int] = {}
     place = {room.id: position for position, room in enumerate(rooms)}
@@ -83,27 +83,27 @@ def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> Rows:
         for room_id, kind, building, seats, labels, parts, _ in rooms
     )  # fmt: skip
     kept = tuple((*faculty, positions) for faculty, positions in kept_rooms(rooms))
-    return Rows(rows, tuple(words), tuple(sorted(missing)), kept)
+    return CatalogRows(rows, tuple(words), tuple(sorted(missing)), kept)
 
 
-def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[Faculty, tuple[int, ...]]]:
+def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int, ...]]]:
     """Return each faculty that has reserved rooms, with the positions of those rooms."""
-    kept: dict[Faculty, list[int]] = {}
+    kept: dict[OwningFaculty, list[int]] = {}
     for position, room in enumerate(rooms):
         for faculty in room.kept_for:
             kept.setdefault(faculty, []).append(position)
     return [(faculty, tuple(positions)) for faculty, positions in sorted(kept.items())]
 
 
-def rooms_of(rows: Rows) -> tuple[Room, ...]:
+def rooms_of(rows: CatalogRows) -> tuple[Room, ...]:
     """Deserialize rooms from either format."""
     rooms, words, _, kept = rows
     if not words:
         return tuple(Room(*row) for row in rooms)
-    kept_for: dict[int, tuple[Faculty, ...]] = {}
+    kept_for: dict[int, tuple[OwningFaculty, ...]] = {}
     for faculty_id, faculty, positions in kept:
         for position in positions:
-            kept_for[position] = (*kept_for.get(position, ()), Faculty(faculty_id, faculty))
+            kept_for[position] = (*kept_for.get(position, ()), OwningFaculty(faculty_id, faculty))
     return tuple(
         Room(room_id, words[kind], words[building], seats, tuple(words[label] for label in labels),
              tuple(rooms[part][0] for part in parts), kept_for.get(position, ()))

@@ -1,16 +1,16 @@
-"""The record types stored in a `Chronicle`, and a table for interning them."""
+"""The record types stored in a `RequestHistory`, and a table for interning them."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 
 _Value = TypeVar("_Value", bound=Hashable)
 
 
-class Asker(NamedTuple):
+class Requester(NamedTuple):
     """The program that made a request. `program` is the name used in the request."""
 
     faculty_id: int
@@ -18,7 +18,7 @@ class Asker(NamedTuple):
     program: str
 
 
-class Wish(NamedTuple):
+class RequestDetails(NamedTuple):
     """The details of a request, and the policy that decided it.
 
     `fit` holds the requirements for each room. `hold_ms` is 0 for a denial.
@@ -30,16 +30,16 @@ class Wish(NamedTuple):
     partial: bool
     policy: int
     hold_ms: int
-    fit: Fit | None
+    fit: Requirements | None
 
     @classmethod
-    def from_plain(cls, *fields: Any) -> Wish:
+    def from_plain(cls, *fields: Any) -> RequestDetails:
         """Build an instance from the plain fields stored in a snapshot."""
         *others, fit = fields
-        return cls._make((*others, fit and Fit(*fit)))
+        return cls._make((*others, fit and Requirements(*fit)))
 
 
-class Note(NamedTuple):
+class NonRequestEvent(NamedTuple):
     """An event that does not concern a single request.
 
     `body` holds the event's fields except room lists. It is empty for events of other applications.
@@ -50,14 +50,14 @@ class Note(NamedTuple):
     body: tuple[tuple[str, Any], ...] = ()
 
 
-class Release(NamedTuple):
+class ReleaseRecord(NamedTuple):
     """The actor that released a request's rooms, and the reason."""
 
     actor: str
     reason: str
 
 
-class Holder(NamedTuple):
+class RoomHolder(NamedTuple):
     """An occupied room's position and the row of the occupying request.
 
     `waits` is true for a pending proposal, and `mobile` for a classroom that serves as a lab.
@@ -69,7 +69,7 @@ class Holder(NamedTuple):
     mobile: bool
 
 
-class Move(NamedTuple):
+class MoveRecord(NamedTuple):
     """A correction that moved a request from position `room` to `to`, or released `room` if `to` is None."""
 
     seq: int

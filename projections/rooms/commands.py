@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
 from projections.rooms.catalog_rows import Room
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 
 ACCEPTED: Final = "ACCEPTED"
 DENIED: Final = "DENIED"
@@ -89,7 +89,7 @@ class Reserve(NamedTuple):
     classrooms: int
     labs: int
     partial: bool = False
-    fit: Fit | None = None
+    fit: Requirements | None = None
     checks: bool = False
     hold_ms: int | None = None
 
@@ -183,7 +183,7 @@ class Proposal(NamedTuple):
     labs: tuple[str, ...]
     mobile: tuple[str, ...]
     deadline_us: int
-    fit: Fit | None = None
+    fit: Requirements | None = None
 
 
 class Result(NamedTuple):
@@ -203,7 +203,7 @@ class Result(NamedTuple):
     classrooms: tuple[str, ...] = ()
     labs: tuple[str, ...] = ()
     mobile: tuple[str, ...] = ()
-    fit: Fit | None = None
+    fit: Requirements | None = None
     now: tuple[str, ...] | None = None
     known: str | None = None
 
@@ -224,7 +224,7 @@ class TermResult(NamedTuple):
     holds: int = 0
 
 
-class Done(NamedTuple):
+class TermChangeResult(NamedTuple):
     """The reply to a successful `OpenTerm` or `Correct` (HEC).
 
     Each change names the room that was actually assigned.

@@ -44,7 +44,7 @@ CATALOGS_MAX: Final = 1_024
 
 
 @dataclass(slots=True, frozen=True)
-class Bounds:
+class Quotas:
     """Quotas that a server enforces across all faculties.
 
     Except for `faculties_max`, each faculty and program may use only a share of a quota (`projections.rooms.shares`);

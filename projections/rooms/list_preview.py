@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from projections.rooms.catalog import Catalog
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.renames import perhaps_renamed, renamed
 
 
-class ListPreview(NamedTuple):
+class CatalogPreview(NamedTuple):
     """The effect of a new room list on an open term.
 
     `renamed` maps old to new ids for definite renames. `questions` does the same for probable renames of occupied
@@ -24,7 +24,9 @@ class ListPreview(NamedTuple):
     losing: int
 
 
-def preview_of(past: Chronicle, name: str, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> ListPreview | None:
+def preview_of(
+    past: RequestHistory, name: str, listed: Catalog, said: Iterable[tuple[str, str]] = ()
+) -> CatalogPreview | None:
     """Return the preview for the term `name`, or None if it is not open. `said` lists the operator's renames."""
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None:
@@ -35,6 +37,6 @@ def preview_of(past: Chronicle, name: str, listed: Catalog, said: Iterable[tuple
         kinds = {room.id: room.kind for room in listed.single}
         removed = {position for position, room in enumerate(before.rooms) if kinds.get(room.id) != room.kind}
         losing = {holder.row for holder in holders if holder.position in removed}
-        return ListPreview(names, {}, is_sample=True, losing=len(losing))
+        return CatalogPreview(names, {}, is_sample=True, losing=len(losing))
     taken = [before.ids[holder.position] for holder in holders]
-    return ListPreview(names, perhaps_renamed(before, listed, names, taken), is_sample=False, losing=0)
+    return CatalogPreview(names, perhaps_renamed(before, listed, names, taken), is_sample=False, losing=0)

@@ -11,14 +11,14 @@ from es.limits import ENTRY_BYTES_MAX
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.names import is_name
 from projections.rooms import commands, events
-from projections.rooms.capacity import Lack, lack_for_list
+from projections.rooms.capacity import QuotaRefusal, lack_for_list
 from projections.rooms.catalog import Catalog, CatalogInvalid
-from projections.rooms.commands import DetailedReason, Done, OpenTerm, ReasonCode, Result
-from projections.rooms.decide import Settings, adopting, bad_name_result, invalid, opening
+from projections.rooms.commands import DetailedReason, OpenTerm, ReasonCode, Result, TermChangeResult
+from projections.rooms.decide import DecisionSettings, adopting, bad_name_result, invalid, opening
 from projections.rooms.events import event_of
 from projections.rooms.fields import cut, term_reason
 from projections.rooms.identity import request_id_of
-from projections.rooms.inventory import Inventory, Standing
+from projections.rooms.inventory import CurrentAllocation, Inventory
 from projections.rooms.renames import perhaps_renamed, renamed
 from projections.rooms.term import Term
 
@@ -29,7 +29,7 @@ _RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
 """The events of one decision must fit into one batch. An eighth is left for the log's per-event overhead."""
 
 
-def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decision:
+def open_term(state: Inventory, settings: DecisionSettings, command: OpenTerm) -> Decision:
     """Decide an ABR: open a term with a room list, or replace the list of an open term.
 
     - A repeated command gets the first reply (A10). Submitting the term's current list changes nothing.
@@ -44,7 +44,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
         listed = Catalog.listed(rooms)
     except CatalogInvalid as error:
         return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
-    done = Done(transaction_id, name)
+    done = TermChangeResult(transaction_id, name)
     previous = state.act(actor, request_id := request_id_of(transaction_id))
     if previous is not None:
         # Older versions sorted every list, so the id of the sorted list is also accepted.
@@ -83,7 +83,7 @@ def open_term(state: Inventory, settings: Settings, command: OpenTerm) -> Decisi
     return Accepted([*released, *new_events], done)
 
 
-def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[Standing, int]]:
+def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
     """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
 
     A room is changed if its kind or its parts differ.
@@ -96,7 +96,12 @@ def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Ite
 
 
 def _must_stay(
-    state: Inventory, term: Term, listed: Catalog, names: Mapping[str, str], allocation: Standing, position: int
+    state: Inventory,
+    term: Term,
+    listed: Catalog,
+    names: Mapping[str, str],
+    allocation: CurrentAllocation,
+    position: int,
 ) -> DetailedReason:
     """Return the refusal for an occupied room that the new list removes or changes, suggesting a possible rename."""
     room = term.catalog.ids[position]
@@ -108,21 +113,21 @@ def _must_stay(
 
 
 def _sample_refusal(
-    state: Inventory, term: Term, changed: Sequence[tuple[Standing, int]], released: Sequence[Event]
-) -> Lack | None:
+    state: Inventory, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
+) -> QuotaRefusal | None:
     """Return the reason why the sample rooms cannot be replaced yet, or None."""
     for allocation, position in changed:
         if allocation.is_held:
             held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"
-            return Lack(commands.BUSY, cut(f"{held}; try again when that proposal has ended"))
+            return QuotaRefusal(commands.BUSY, cut(f"{held}; try again when that proposal has ended"))
     if len(msgpack.packb(released)) > _RELEASED_BYTES_MAX:
-        return Lack(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
+        return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None
 
 
-def _released(allocation: Standing, operator: str) -> Event:
+def _released(allocation: CurrentAllocation, operator: str) -> Event:
     return event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), operator, allocation.request_id)
 
 
-def _program(state: Inventory, allocation: Standing) -> str:
+def _program(state: Inventory, allocation: CurrentAllocation) -> str:
     return state.programs[allocation.faculty_id, allocation.program_id]

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
-from projections.rooms.chronicle import KINDS, NOTE, Chronicle
+from projections.rooms.chronicle import KINDS, NOTE, RequestHistory
 from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
 
 
@@ -14,7 +14,7 @@ class LogEvent(NamedTuple):
     """An event as shown in the list.
 
     `request` is the number of the request that the event belongs to. For other events it is None, and `body` holds the
-    event's fields by name (`Chronicle.notes`).
+    event's fields by name (`RequestHistory.notes`).
     """
 
     seq: int
@@ -34,10 +34,10 @@ class Leader(NamedTuple):
     since_us: int
 
 
-class LogView:
-    """Look up and filter the events in a `Chronicle`."""
+class EventLogQuery:
+    """Look up and filter the events in a `RequestHistory`."""
 
-    def __init__(self, chronicle: Chronicle) -> None:
+    def __init__(self, chronicle: RequestHistory) -> None:
         self._chronicle = chronicle
 
     def event(self, seq: int) -> LogEvent | None:
@@ -80,7 +80,7 @@ class LogView:
             yield f"{program} {group}".rstrip(), ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
-        """Return the distinct numbers of the requests (`Requests.story`) that a correction changed."""
+        """Return the distinct numbers of the requests (`RequestQuery.story`) that a correction changed."""
         history = self._chronicle
         return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
 

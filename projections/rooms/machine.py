@@ -11,17 +11,17 @@ from es.machine import Decision, Event
 from projections.rooms import corrections, decide, listing, registrar, saved
 from projections.rooms.catalog import Catalog
 from projections.rooms.commands import Answer, CloseTerm, Correct, OpenTerm, RaiseAlert, Release, Reserve
-from projections.rooms.decide import Settings
+from projections.rooms.decide import DecisionSettings
 from projections.rooms.events import NAME as NAME
 from projections.rooms.inventory import Inventory
-from projections.rooms.limits import Bounds
+from projections.rooms.limits import Quotas
 from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE
 
 HOLD_MS = 5_000
 """The default time after which an unanswered proposal expires (A9)."""
 
 
-class Rooms:
+class RoomsMachine:
     """The `es.machine.Machine` that allocates rooms.
 
     Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
@@ -36,14 +36,14 @@ class Rooms:
         *,
         hold_ms: int = HOLD_MS,
         policy: str = WHOLE_THEN_MOBILE,
-        bounds: Bounds = Bounds(),  # noqa: B008 - immutable
+        bounds: Quotas = Quotas(),  # noqa: B008 - immutable
         terms: frozenset[str] | None = None,
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
-        self.settings = Settings(catalog, hold_ms, POLICIES[policy], bounds, terms)
+        self.settings = DecisionSettings(catalog, hold_ms, POLICIES[policy], bounds, terms)
         self.inventory = Inventory()
 
-    def fresh(self) -> Rooms:
+    def fresh(self) -> RoomsMachine:
         """Return a machine with the same configuration and an empty state."""
         machine = copy(self)
         machine.inventory = Inventory()

@@ -8,12 +8,12 @@ from projections.rooms.best_fit import index_of, suited
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, positions_in
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.fields import cut, term_reason
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.limits import TEXT_CHARS_MAX
 from projections.rooms.names import spelling
 
 
-def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Fit) -> str | None:
+def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Requirements) -> str | None:
     """Return the reason why no room, free or not, meets the requirements, or None if one does.
 
     The reason names the closest match. A classroom may serve as a lab (A7).
@@ -39,7 +39,7 @@ def _unknown_label(catalog: Catalog, label: str) -> str:
     return DetailedReason.of(text, ReasonCode.UNKNOWN_LABEL, values)
 
 
-def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Fit) -> str:
+def _nearest(catalog: Catalog, kind: str, rooms: int, fit: Requirements) -> str:
     labelled = suited(catalog, fit._replace(seats=0)) & rooms
     if not labelled:
         return cut(f"no {kind} has {fit._replace(seats=0)}")

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from projections.rooms.catalog import LAB, Catalog
 
 
-class Selection(NamedTuple):
+class RoomSelection(NamedTuple):
     """The positions of the chosen rooms, as three disjoint sorted tuples. `mobile` lists classrooms used as labs."""
 
     classrooms: tuple[int, ...]
@@ -21,7 +21,7 @@ class Selection(NamedTuple):
     mobile: tuple[int, ...]
 
 
-Choose = Callable[[Catalog, int, int, int, bool], Selection | None]
+Choose = Callable[[Catalog, int, int, int, bool], RoomSelection | None]
 """(catalog, bitmask of free rooms, classrooms, labs, whether fewer are acceptable) -> rooms, or None for a denial."""
 
 
@@ -33,7 +33,7 @@ class Policy(NamedTuple):
     choose: Choose
 
 
-def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> Selection | None:
+def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> RoomSelection | None:
     """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (A7).
 
     - If there are too few rooms, return None. With `partial`, return the available rooms, classrooms first.
@@ -59,9 +59,9 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
         labs_here = window & building_labs
         if labs_here.bit_count() >= real_labs and here.bit_count() >= needed:
             chosen = _lowest(here, needed, base)
-            return Selection(chosen[:classrooms], _lowest(labs_here, real_labs, base), chosen[classrooms:])
+            return RoomSelection(chosen[:classrooms], _lowest(labs_here, real_labs, base), chosen[classrooms:])
     chosen = _lowest(free_classrooms, needed, 0)
-    return Selection(chosen[:classrooms], _lowest(free_labs, real_labs, 0), chosen[classrooms:])
+    return RoomSelection(chosen[:classrooms], _lowest(free_labs, real_labs, 0), chosen[classrooms:])
 
 
 def _lowest(rooms: int, count: int, base: int) -> tuple[int, ...]:
@@ -94,7 +94,7 @@ BEST_FIT: Final = "best-fit/1"
 POLICY_NAMES: Final[dict[int, str]] = {policy.number: policy.name for policy in POLICIES.values()} | {2: BEST_FIT}
 
 
-def corrected(catalog: Catalog, rooms: Selection, moved: Mapping[int, int | None]) -> Selection:
+def corrected(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
     """Apply a correction's moves to the rooms of an allocation.
 
     A classroom that replaces a lab becomes a mobile lab.
@@ -110,4 +110,4 @@ def corrected(catalog: Catalog, rooms: Selection, moved: Mapping[int, int | None
             classrooms.append(to)
         else:
             (labs if catalog.rooms[to].kind == LAB else mobile).append(to)
-    return Selection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile)))
+    return RoomSelection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile)))

@@ -12,7 +12,7 @@ from projections.rooms.fields import is_text, term_reason
 from projections.rooms.identity import request_id_of
 from projections.rooms.inventory import Inventory
 from projections.rooms.limits import ID_MAX
-from projections.rooms.term import Closure
+from projections.rooms.term import ClosedTermTotals
 
 
 def release(state: Inventory, command: Release) -> Decision:
@@ -68,7 +68,7 @@ def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
 
 
-def _closed(term: str, closure: Closure) -> TermResult:
+def _closed(term: str, closure: ClosedTermTotals) -> TermResult:
     return TermResult(term, commands.ACCEPTED, None, None, closure.classrooms, closure.labs, closure.holds)
 
 

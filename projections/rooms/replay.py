@@ -10,16 +10,17 @@ from es.replication.fold import Fold
 from es.replication.history import BrokenRule, LogInvariantChecker
 from projections.rooms.catalog import default_catalog
 from projections.rooms.checker import RoomsChecker
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.machine import Rooms
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.machine import RoomsMachine
 
 
 class VerifiedReplay:
     """The server's state machine and the request history, fed only with events that pass the independent checkers."""
 
     def __init__(self) -> None:
-        self.state = Fold([Rooms(default_catalog())])  # the settings affect decisions only, and a replay makes none
-        self.history = Chronicle()
+        # the settings affect decisions only, and a replay makes none
+        self.state = Fold([RoomsMachine(default_catalog())])
+        self.history = RequestHistory()
         self._epochs = LogInvariantChecker()
         self._rooms = RoomsChecker()
 

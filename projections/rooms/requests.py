@@ -7,19 +7,19 @@ from itertools import islice
 from typing import NamedTuple
 
 from es.names import plain
-from projections.rooms.chronicle import CLOSED, DENIED, RELEASED, RESULTS, Chronicle
-from projections.rooms.fit import Fit
+from projections.rooms.chronicle import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import Hours
 
 
-class Moment(NamedTuple):
+class EventTime(NamedTuple):
     """An event's sequence number and log time."""
 
     seq: int
     ts_us: int
 
 
-class Ending(NamedTuple):
+class EndEvent(NamedTuple):
     """The event that ended a proposal or allocation: a release with its reason, or the closing of the term."""
 
     seq: int
@@ -28,7 +28,7 @@ class Ending(NamedTuple):
     reason: str | None
 
 
-class Correction(NamedTuple):
+class CorrectionEvent(NamedTuple):
     """An event that moved a request from `room` to `to`, or released `room` if `to` is None."""
 
     seq: int
@@ -39,7 +39,7 @@ class Correction(NamedTuple):
     to: str | None
 
 
-class Story(NamedTuple):
+class RequestLifecycle(NamedTuple):
     """The lifecycle of one request. Fields for steps that did not happen are None.
 
     number                     the sequence number of the deciding event; unlike a transaction id, it is never reused
@@ -69,13 +69,13 @@ class Story(NamedTuple):
     classrooms: Sequence[str]
     labs: Sequence[str]
     mobile: Sequence[str]
-    decided: Moment
+    decided: EventTime
     deadline_us: int | None
-    answered: Moment | None
-    ended: Ending | None
-    fit: Fit | None = None
+    answered: EventTime | None
+    ended: EndEvent | None
+    fit: Requirements | None = None
     now: Sequence[str] | None = None
-    corrections: Sequence[Correction] = ()
+    corrections: Sequence[CorrectionEvent] = ()
 
     @property
     def rooms(self) -> Sequence[str]:
@@ -98,18 +98,18 @@ class Story(NamedTuple):
         return self.fit.times if self.fit else ()
 
 
-class Requests:
-    """Look up and search request lifecycles in a `Chronicle`."""
+class RequestQuery:
+    """Look up and search request lifecycles in a `RequestHistory`."""
 
-    def __init__(self, chronicle: Chronicle) -> None:
+    def __init__(self, chronicle: RequestHistory) -> None:
         self._chronicle = chronicle
 
-    def story(self, number: int) -> Story | None:
+    def story(self, number: int) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
         row = self._chronicle.row_of(number)
         return None if row is None else self._story(row)
 
-    def with_id(self, transaction_id: str) -> Sequence[Story]:
+    def with_id(self, transaction_id: str) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
         return [self._story(row) for row in self._chronicle.rows_with(transaction_id)]
 
@@ -122,7 +122,7 @@ class Requests:
         results: Collection[str] | None = None,
         before: int | None = None,
         limit: int = 50,
-    ) -> Sequence[Story]:
+    ) -> Sequence[RequestLifecycle]:
         """Return up to `limit` matching requests, newest first.
 
         program   a substring of the program's name, or of its name and section, ignoring case and accents
@@ -159,7 +159,7 @@ class Requests:
                 if past.result[row] in codes and asker in askers and wish in wishes and is_named(asker, wishes[wish]):
                     yield row
 
-    def _story(self, row: int) -> Story:
+    def _story(self, row: int) -> RequestLifecycle:
         past = self._chronicle
         asker, wish, chosen, program = past.asker_of(row), past.wish_of(row), past.chosen(row), past.program_of(row)
         names = past.terms[wish.term].catalog.names
@@ -167,7 +167,7 @@ class Requests:
         ended = self._ending(row) if result in (RELEASED, CLOSED) else None
         answered_seq = past.answered[row]
         is_answered = result != DENIED and answered_seq and not (ended and ended.seq == answered_seq)
-        return Story(
+        return RequestLifecycle(
             number=past.decided[row],
             transaction_id=past.transaction_id(row),
             result=result,
@@ -192,23 +192,23 @@ class Requests:
             corrections=list(self._corrections(row)) if row in past.corrected else (),
         )
 
-    def _corrections(self, row: int) -> Iterator[Correction]:
+    def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
         history = self._chronicle
         ids = history.terms[history.wish_of(row).term].catalog.ids
         for seq, _, room, to in (move for move in history.moves if move.row == row):
             note = history.note(seq)
             assert note is not None, "a correction is stored as a note"
             to_id = None if to is None else ids[to]
-            yield Correction(*self._moment(seq), note.actor, dict(note.body)["reason"], ids[room], to_id)
+            yield CorrectionEvent(*self._moment(seq), note.actor, dict(note.body)["reason"], ids[room], to_id)
 
-    def _moment(self, seq: int) -> Moment:
-        return Moment(seq, self._chronicle.ts_us(seq))
+    def _moment(self, seq: int) -> EventTime:
+        return EventTime(seq, self._chronicle.ts_us(seq))
 
-    def _ending(self, row: int) -> Ending:
+    def _ending(self, row: int) -> EndEvent:
         history = self._chronicle
         when = self._moment(history.ended[row])
         if RESULTS[history.result[row]] == RELEASED:
-            return Ending(*when, *history.release(row))
+            return EndEvent(*when, *history.release(row))
         closing = history.note(when.seq)
         assert closing is not None, "an allocation ends with a release or with its term"
-        return Ending(*when, closing.actor, None)
+        return EndEvent(*when, closing.actor, None)

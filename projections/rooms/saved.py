@@ -11,7 +11,7 @@ from typing import Any, Final
 from es.codec import Plain
 from projections.rooms.events import Reserved
 from projections.rooms.inventory import Inventory, rooms_of
-from projections.rooms.term import Closure, Term
+from projections.rooms.term import ClosedTermTotals, Term
 
 LAYOUT: Final = 1
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
@@ -46,7 +46,7 @@ def load(saved: Any) -> Inventory:
     catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds = saved
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
     state.programs, state.asked_as = dict(programs), dict(asked_as)
-    state.closed_terms = {name: Closure(*closure) for name, closure in closed_terms}
+    state.closed_terms = {name: ClosedTermTotals(*closure) for name, closure in closed_terms}
     state.sessions.restore(sessions)
     state.shares.restore(shares)
     for name, number, catalog_id, closed, is_listed, transactions, opener, takers, alerts in terms:

@@ -11,7 +11,7 @@ Transaction = tuple[int, str]
 """A faculty id and a transaction id."""
 
 
-class Observation(NamedTuple):
+class ObservedAllocation(NamedTuple):
     """An ACCEPTED result observed by a client, with its receipt and rooms. `epoch` is None if it was not recorded."""
 
     transaction_id: str
@@ -24,7 +24,7 @@ class Observation(NamedTuple):
     epoch: int | None = None
 
 
-class Ending(NamedTuple):
+class ObservedResult(NamedTuple):
     """A denial, rejection, expiration or release observed by a client, with its receipt."""
 
     transaction_id: str
@@ -36,7 +36,7 @@ class Ending(NamedTuple):
     epoch: int | None = None
 
 
-class Closing(NamedTuple):
+class ObservedTermClose(NamedTuple):
     """A term closure observed by a client, with its receipt and the number of rooms and holds that it ended.
 
     Mobile labs count as classrooms.
@@ -51,7 +51,7 @@ class Closing(NamedTuple):
     epoch: int | None = None
 
 
-class Settling(NamedTuple):
+class ObservedTermChange(NamedTuple):
     """A HEC reply observed by a client, with its receipt and, for a correction, its changes."""
 
     term: str
@@ -61,7 +61,7 @@ class Settling(NamedTuple):
     epoch: int | None = None
 
 
-Seen: TypeAlias = Observation | Ending | Closing | Settling
+Seen: TypeAlias = ObservedAllocation | ObservedResult | ObservedTermClose | ObservedTermChange
 """Any reply with a receipt that a client observed."""
 
 EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
@@ -70,14 +70,14 @@ EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
     (commands.CANCELED, commands.ACK_TIMEOUT): "Expired",
     (commands.CANCELED, commands.RELEASED): "Released",
 }
-"""The event type for each status and code of an `Ending`. No other combination corresponds to an event."""
+"""The event type for each status and code of an `ObservedResult`. No other combination corresponds to an event."""
 
 
 SETTLED: Final = "Settled"
 """A placeholder for all event types that can produce a HEC reply."""
 
 
-class Named(NamedTuple):
+class EventKey(NamedTuple):
     """The facts on which an event and its receipt must agree.
 
     `whose` is the transaction or the name of the term. `what` holds the rooms, changes or counts.
@@ -88,29 +88,29 @@ class Named(NamedTuple):
     what: tuple[Any, ...] = ()
 
 
-def what_was_seen(seen: Seen) -> Named:
+def what_was_seen(seen: Seen) -> EventKey:
     """Return the facts that the event named by the receipt must contain."""
     match seen:
-        case Settling():
-            return Named(SETTLED, seen.term, tuple(map(tuple, seen.changes)))
-        case Closing():
-            return Named("TermClosed", seen.term, (seen.classrooms, seen.labs, seen.holds))
-        case Observation():
+        case ObservedTermChange():
+            return EventKey(SETTLED, seen.term, tuple(map(tuple, seen.changes)))
+        case ObservedTermClose():
+            return EventKey("TermClosed", seen.term, (seen.classrooms, seen.labs, seen.holds))
+        case ObservedAllocation():
             rooms = tuple(map(tuple, (seen.classrooms, seen.labs, seen.mobile)))
-            return Named("Confirmed", (seen.faculty_id, seen.transaction_id), rooms)
-        case Ending():
+            return EventKey("Confirmed", (seen.faculty_id, seen.transaction_id), rooms)
+        case ObservedResult():
             event_type = EVENTS_OF_ENDINGS.get((seen.status, seen.code))
-            return Named(event_type, (seen.faculty_id, seen.transaction_id))
+            return EventKey(event_type, (seen.faculty_id, seen.transaction_id))
 
 
 def sentence_of(seen: Seen) -> str:
     """Describe a client's observation, as the beginning of an error message."""
-    if isinstance(seen, Closing):
+    if isinstance(seen, ObservedTermClose):
         return f"a client saw term {seen.term} closed"
-    if isinstance(seen, Settling):
+    if isinstance(seen, ObservedTermChange):
         return f"a client saw the rooms of term {seen.term} changed"
     what = "accepted"
-    if isinstance(seen, Ending):
+    if isinstance(seen, ObservedResult):
         what = seen.status if seen.code is None else f"{seen.status} ({seen.code})"
     return f"a client saw {name_of((seen.faculty_id, seen.transaction_id))} {what}"
 

@@ -14,7 +14,7 @@ from typing import Any
 from es.codec import Plain
 
 
-class Share:
+class UsageCounters:
     """The quota usage of one faculty or program.
 
     - `transactions`: stored transactions; `by_term` breaks them down by term number
@@ -43,7 +43,7 @@ class Share:
         return self.transactions, by_term, self.open_terms, self.terms_ever, self.held, self.programs
 
     @classmethod
-    def from_plain(cls, plain: Any) -> Share:
+    def from_plain(cls, plain: Any) -> UsageCounters:
         """Rebuild the usage from the output of `to_plain`."""
         share = cls()
         share.transactions, by_term, share.open_terms, share.terms_ever, share.held, share.programs = plain
@@ -51,19 +51,19 @@ class Share:
         return share
 
 
-Pair = tuple[Share, Share]
+Pair = tuple[UsageCounters, UsageCounters]
 """The usage of a faculty and of one of its programs."""
 
-_NONE: Share = Share()
+_NONE: UsageCounters = UsageCounters()
 
 
-class Shares:
+class QuotaUsage:
     """The quota usage of all faculties and programs."""
 
     __slots__ = ("_faculties", "pairs")
 
     def __init__(self) -> None:
-        self._faculties: dict[int, Share] = {}
+        self._faculties: dict[int, UsageCounters] = {}
         self.pairs: dict[tuple[int, int], Pair] = {}
         """Keyed by faculty id and program id."""
 
@@ -75,8 +75,8 @@ class Shares:
         """Return the mutable usage of a faculty and a program, creating it if necessary."""
         pair = self.pairs.get((faculty_id, program_id))
         if pair is None:
-            faculty = self._faculties.setdefault(faculty_id, Share())
-            pair = self.pairs[faculty_id, program_id] = faculty, Share()
+            faculty = self._faculties.setdefault(faculty_id, UsageCounters())
+            pair = self.pairs[faculty_id, program_id] = faculty, UsageCounters()
         return pair
 
     def begin(self, term: int, faculty_id: int, program_id: int) -> Pair:
@@ -109,5 +109,5 @@ class Shares:
     def restore(self, plain: Any) -> None:
         """Replace all usage with the output of `to_plain`."""
         faculties, programs = plain
-        self._faculties = {faculty_id: Share.from_plain(share) for faculty_id, share in faculties}
-        self.pairs = {ids: (self._faculties[ids[0]], Share.from_plain(share)) for ids, share in programs}
+        self._faculties = {faculty_id: UsageCounters.from_plain(share) for faculty_id, share in faculties}
+        self.pairs = {ids: (self._faculties[ids[0]], UsageCounters.from_plain(share)) for ids, share in programs}

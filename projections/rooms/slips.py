@@ -6,7 +6,7 @@ from projections.rooms import commands
 from projections.rooms.commands import Reserve, Result
 from projections.rooms.events import fit_of
 from projections.rooms.fields import cut
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 from projections.rooms.identity import transaction_id_of
 from projections.rooms.inventory import Inventory
 from projections.rooms.names import term_spelling
@@ -33,7 +33,7 @@ def _refused(command: Reserve, code: str, reason: str, known: str) -> Result:
     return Result(command.transaction_id, commands.INVALID, code, cut(reason), known=known)
 
 
-def _newest(state: Inventory, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Fit]] | None:
+def _newest(state: Inventory, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Requirements]] | None:
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     found, found_seq = None, 0

@@ -9,14 +9,14 @@ from typing import Final, NamedTuple
 
 from projections.rooms.best_fit import index_of
 from projections.rooms.catalog import Catalog, positions_in
-from projections.rooms.chronicle import Chronicle, Holder, Wish
+from projections.rooms.chronicle import RequestDetails, RequestHistory, RoomHolder
 from projections.rooms.fit import ANY
 from projections.rooms.hours import Hours, do_meet, in_weeks, meetings
 
 SHOWN_MAX: Final = 5
 
 
-class Occupant(NamedTuple):
+class BlockingRequest(NamedTuple):
     """A request that occupied a room.
 
     `hours` holds its conflicting meetings, and is empty if it had the room all week.
@@ -33,16 +33,16 @@ class Occupant(NamedTuple):
         return f"{self.program} {self.group}".rstrip()
 
 
-class Taken(NamedTuple):
+class UnavailableRooms(NamedTuple):
     """Rooms that were occupied by the same requests. `by` is empty if the rooms were closed."""
 
     rooms: Sequence[str]
-    by: Sequence[Occupant]
+    by: Sequence[BlockingRequest]
 
 
 def taken_for(
-    past: Chronicle, catalog: Catalog, holders: Sequence[Holder], wish: Wish, rooms: int
-) -> tuple[Sequence[Taken], int]:
+    past: RequestHistory, catalog: Catalog, holders: Sequence[RoomHolder], wish: RequestDetails, rooms: int
+) -> tuple[Sequence[UnavailableRooms], int]:
     """Return the occupants of up to SHOWN_MAX of the suitable `rooms`, and the number of rooms left out.
 
     `holders` lists the holders of all rooms at the time of the decision.
@@ -57,13 +57,13 @@ def taken_for(
         by = {row: None for position in positions_in(catalog.bits[room]) for row in rows[position]}
         found[tuple(by)].append(catalog.ids[room])
     shown = [
-        Taken(ids, sorted((_occupant(past, row, fit.times) for row in by), key=_occupant_order))
+        UnavailableRooms(ids, sorted((_occupant(past, row, fit.times) for row in by), key=_occupant_order))
         for by, ids in found.items()
     ]
     return shown, len(apart[SHOWN_MAX:])
 
 
-def _non_overlapping(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
+def _non_overlapping(catalog: Catalog, rooms: int, wish: RequestDetails) -> Iterator[int]:
     """Yield non-overlapping rooms in the order in which a policy would choose them."""
     index, used = index_of(catalog), 0
     if not wish.labs:
@@ -77,11 +77,11 @@ def _non_overlapping(catalog: Catalog, rooms: int, wish: Wish) -> Iterator[int]:
             yield position
 
 
-def _occupant(past: Chronicle, row: int, wanted: Hours) -> Occupant:
+def _occupant(past: RequestHistory, row: int, wanted: Hours) -> BlockingRequest:
     fit = past.wish_of(row).fit or ANY
     conflicts = chain.from_iterable(meeting for meeting in meetings(fit.hours) if do_meet(meeting, wanted))
-    return Occupant(past.decided[row], past.program_of(row), fit.group, in_weeks(tuple(conflicts), fit.weeks))
+    return BlockingRequest(past.decided[row], past.program_of(row), fit.group, in_weeks(tuple(conflicts), fit.weeks))
 
 
-def _occupant_order(occupant: Occupant) -> tuple[Hours, int]:
+def _occupant_order(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request

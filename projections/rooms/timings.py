@@ -1,9 +1,9 @@
 """A read model of request latencies, built from the log and from the measurements of processes (A19).
 
 Each request is one row with three sources, which may arrive in any order. The log provides the request and its result.
-Servers and faculties provide the duration of each leg (`Timing`, in the order of their numbers). The program provides
-the reply that it received (`Told`). Timestamps are µs since boot on a single host. A duration is None if no process
-measured it.
+Servers and faculties provide the duration of each leg (`LatencySample`, in the order of their numbers). The program
+provides the reply that it received (`FinalReply`). Timestamps are µs since boot on a single host. A duration is None if
+no process measured it.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ _ENDINGS: Final[Mapping[str, str]] = {"Confirmed": ACCEPTED, "Rejected": CANCELE
 
 
 Measured: TypeAlias = tuple[str, str, str, int, int, str, int, int]
-"""The fields of a `Timing` without `number` and `code`."""
+"""The fields of a `LatencySample` without `number` and `code`."""
 
 MeasuredResult: TypeAlias = tuple[str, str, str, int, int, str, int, int, str]
 """The fields of `Measured` followed by the result code, which only faculties know."""
 
 
-class Timing(NamedTuple):
+class LatencySample(NamedTuple):
     """One latency measurement: the duration of one leg of a request, as seen by one process.
 
     - `number`: a serial number within that process
@@ -64,7 +64,7 @@ class Timing(NamedTuple):
     code: str = ""
 
 
-class Source(NamedTuple):
+class LatencySource(NamedTuple):
     """The process that took a measurement.
 
     `kind` is SERVER or FACULTY. `since_us` is the wall-clock time at which its serial numbers started.
@@ -75,7 +75,7 @@ class Source(NamedTuple):
     since_us: int
 
 
-class Told(NamedTuple):
+class FinalReply(NamedTuple):
     """The last reply that a program received, and when it first sent the request. `code` explains a refusal."""
 
     faculty_id: int
@@ -93,7 +93,7 @@ class Told(NamedTuple):
     us: int
 
 
-class Recovery(NamedTuple):
+class FailoverTiming(NamedTuple):
     """The duration of a failover (R5), in three phases.
 
     `detect_ms` is how long the old primary was silent, `promote_ms` lasts from then until the first batch of the new
@@ -110,7 +110,7 @@ class Recovery(NamedTuple):
 
 
 @dataclass(slots=True)
-class Request:
+class RequestLatency:
     """One request, with its result and the duration of each leg.
 
     - `ended`: the status in the log
@@ -156,7 +156,7 @@ class Request:
         return self.status == ACCEPTED
 
 
-COLUMNS: Final = tuple(column.name for column in fields(Request))
+COLUMNS: Final = tuple(column.name for column in fields(RequestLatency))
 
 
 def key_of(request_id: str | bytes) -> bytes:
@@ -165,12 +165,12 @@ def key_of(request_id: str | bytes) -> bytes:
 
 
 @dataclass(slots=True)
-class Checkpoint:
+class ReadPosition:
     """The read position: the `seq` and `hash` of the last batch, and the last serial number of each source."""
 
     seq: int = 0
     hash: bytes = GENESIS_HASH
-    numbers: dict[Source, int] = field(default_factory=dict)
+    numbers: dict[LatencySource, int] = field(default_factory=dict)
 
 
 class RequestTimings:
@@ -182,9 +182,9 @@ class RequestTimings:
 
     def __init__(self, requests_max: int = REQUESTS_MAX) -> None:
         self._requests_max = requests_max
-        self.checkpoint = Checkpoint()
-        self.requests: dict[tuple[int, bytes], Request] = {}
-        self.recoveries: list[Recovery] = []
+        self.checkpoint = ReadPosition()
+        self.requests: dict[tuple[int, bytes], RequestLatency] = {}
+        self.recoveries: list[FailoverTiming] = []
         self.forgotten = 0
         self._terms: dict[int, str] = {}
         self._programs: dict[tuple[int, int], str] = {}
@@ -207,7 +207,7 @@ class RequestTimings:
         if isinstance(event, kernel.EpochStarted) and event.cause == "failover":
             seq = batch.first_seq + entry.offset
             self.recoveries.append(
-                Recovery(batch.epoch, event.primary, seq, batch.ts_us, event.silence_ms, event.promote_ms)
+                FailoverTiming(batch.epoch, event.primary, seq, batch.ts_us, event.silence_ms, event.promote_ms)
             )
 
     def _on_event(self, entry: LogEntry, batch: Batch) -> None:
@@ -230,7 +230,7 @@ class RequestTimings:
                 return
         self._note_first_event(batch)
 
-    def _on_asked(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> Request:
+    def _on_asked(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> RequestLatency:
         row = self._row_of(record.faculty_id, entry.request_id)
         row.program_id = record.program_id
         row.program = self._programs[record.faculty_id, record.program_id]
@@ -238,7 +238,7 @@ class RequestTimings:
         row.classrooms, row.labs = record.asked_classrooms, record.asked_labs
         return row
 
-    def _on_end(self, row: Request, status: str, entry: LogEntry, batch: Batch) -> None:
+    def _on_end(self, row: RequestLatency, status: str, entry: LogEntry, batch: Batch) -> None:
         row.seq, row.epoch = batch.first_seq + entry.offset, batch.epoch
         row.ended = status
 
@@ -249,7 +249,7 @@ class RequestTimings:
 
     # -- Measurements
 
-    def take(self, source: Source, timing: Timing) -> None:
+    def take(self, source: LatencySource, timing: LatencySample) -> None:
         """Add a measurement.
 
         For a retried request the first one is kept, since it starts with the program's attempt.
@@ -273,7 +273,7 @@ class RequestTimings:
             if row.told not in DEFINITE:  # a retry can turn an indefinite result into a definite one
                 row.told, row.code = timing.status, timing.code or (row.code if timing.status == row.ended else None)
 
-    def tell(self, told: Told) -> None:
+    def tell(self, told: FinalReply) -> None:
         """Record the reply that a program received. It overrides the other sources."""
         row = self._row_of(told.faculty_id, request_id_of(told.transaction_id))
         row.program = told.program
@@ -282,11 +282,11 @@ class RequestTimings:
         row.told, row.code = told.status, told.code
         row.began_us, row.program_us, row.attempts = told.began_us, told.us, told.attempts
 
-    def _row_of(self, faculty_id: int, request_id: str | bytes) -> Request:
+    def _row_of(self, faculty_id: int, request_id: str | bytes) -> RequestLatency:
         key = key_of(request_id)
         row = self.requests.get((faculty_id, key))
         if row is None:
-            row = self.requests[faculty_id, key] = Request(faculty_id, transaction_id_of(request_id))
+            row = self.requests[faculty_id, key] = RequestLatency(faculty_id, transaction_id_of(request_id))
             if len(self.requests) > self._requests_max:
                 del self.requests[next(iter(self.requests))]
                 self.forgotten += 1
@@ -315,19 +315,19 @@ class RequestTimings:
         """Rebuild the model from the output of `to_plain`. Raises KeyError, TypeError or ValueError for other input."""
         model = cls(requests_max)
         position = plain["checkpoint"]
-        numbers = {Source(kind, name, since_us): number for kind, name, since_us, number in position["numbers"]}
-        model.checkpoint = Checkpoint(position["seq"], bytes.fromhex(position["hash"]), numbers)
+        numbers = {LatencySource(kind, name, since_us): number for kind, name, since_us, number in position["numbers"]}
+        model.checkpoint = ReadPosition(position["seq"], bytes.fromhex(position["hash"]), numbers)
         model._terms = dict(plain["terms"])
         model._programs = {(faculty_id, program_id): name for faculty_id, program_id, name in plain["programs"]}
-        model.recoveries = [Recovery(**recovery) for recovery in plain["recoveries"]]
+        model.recoveries = [FailoverTiming(**recovery) for recovery in plain["recoveries"]]
         model.forgotten = plain["forgotten"]
         for row in plain["requests"]:
             columns = {name: value for name, value in row.items() if name != "key"}
-            model.requests[row["faculty_id"], bytes.fromhex(row["key"])] = Request(**columns)
+            model.requests[row["faculty_id"], bytes.fromhex(row["key"])] = RequestLatency(**columns)
         return model
 
 
-def _take_from_server(row: Request, server: str, timing: Timing) -> None:
+def _take_from_server(row: RequestLatency, server: str, timing: LatencySample) -> None:
     """Add a server's measurement.
 
     The SOL to RES time is known only if one server handled both messages, so it is missing after a failover.

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from projections.rooms.campus import Campus, Tenant
+from projections.rooms.campus import RoomOccupant, RoomStatusQuery
 from projections.rooms.catalog import Room
-from projections.rooms.chronicle import CLOSED, CONFIRMED, HELD, RESULTS, Chronicle
+from projections.rooms.chronicle import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
 from projections.rooms.fit import ANY
 from projections.rooms.hours import SLOT_MINUTES, SLOTS_A_DAY, meetings
 from projections.rooms.names import in_order
@@ -22,7 +22,7 @@ class Meeting(NamedTuple):
     day          0 for Monday; None if the room is allocated for the whole week
     start, end   minutes since midnight
     seats        the requested enrollment, or 0 if none was given
-    request      the request's number (see `Requests.story`)
+    request      the request's number (see `RequestQuery.story`)
     waits        true for a pending proposal
     weeks        the bit set of term weeks; 0 for all
     """
@@ -46,7 +46,7 @@ class Meeting(NamedTuple):
 
 
 def week_of(
-    chronicle: Chronicle, term: str, seq: int | None = None, *,
+    chronicle: RequestHistory, term: str, seq: int | None = None, *,
     room: str | None = None, building: str | None = None, program: str | None = None,
 ) -> Sequence[Meeting]:  # fmt: skip
     """Return a term's meetings by day and time, optionally filtered by room, building or registered program name.
@@ -61,7 +61,7 @@ def week_of(
         one.id: one for one in found.catalog.single
         if building in (None, one.building) and room in (None, one.id)
     }  # fmt: skip
-    tenants = Campus(chronicle).tenants(term, seq)
+    tenants = RoomStatusQuery(chronicle).tenants(term, seq)
     return sorted(
         (
             meeting for one in rooms.keys() & tenants.keys() for tenant in tenants[one]
@@ -71,7 +71,7 @@ def week_of(
     )  # fmt: skip
 
 
-class Opening(NamedTuple):
+class OpeningHours(NamedTuple):
     """The extent of a timetable grid.
 
     `start` and `end` are the earliest start and latest end of any meeting, in minutes since midnight. `days` counts the
@@ -83,22 +83,22 @@ class Opening(NamedTuple):
     days: int
 
 
-def opening_of(chronicle: Chronicle, term: str) -> Opening | None:
+def opening_of(chronicle: RequestHistory, term: str) -> OpeningHours | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
     fits = {chronicle.wish_of(row).fit for row in _active_rows(chronicle, term)}
     found = [(*divmod(start, SLOTS_A_DAY), end - start) for fit in fits if fit for start, end in meetings(fit.hours)]
     if not found:
         return None
     first, last = min(start for _, start, _ in found), max(start + length for _, start, length in found)
-    return Opening(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
+    return OpeningHours(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
 
 
-def programs_in(chronicle: Chronicle, term: str) -> Sequence[str]:
+def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted registered names of the programs that have rooms in a term."""
     return sorted({chronicle.program_of(row) for row in _active_rows(chronicle, term)}, key=in_order)
 
 
-def _active_rows(chronicle: Chronicle, term: str) -> Iterator[int]:
+def _active_rows(chronicle: RequestHistory, term: str) -> Iterator[int]:
     """Return the rows of the requests that have rooms in a term, or had them when it was closed."""
     wishes = {number for number, wish in enumerate(chronicle.wishes.values) if wish.term == term}
     results = {RESULTS.index(result) for result in (HELD, CONFIRMED, CLOSED)}
@@ -106,7 +106,7 @@ def _active_rows(chronicle: Chronicle, term: str) -> Iterator[int]:
     return (row for row, (result, wish) in enumerate(rows) if result in results and wish in wishes)
 
 
-def _meetings(chronicle: Chronicle, room: Room, tenant: Tenant) -> Iterator[Meeting]:
+def _meetings(chronicle: RequestHistory, room: Room, tenant: RoomOccupant) -> Iterator[Meeting]:
     row = chronicle.row_of(tenant.request)
     assert row is not None, "every occupied room belongs to a request"
     fit, faculty = chronicle.wish_of(row).fit or ANY, chronicle.faculties[chronicle.asker_of(row).faculty_id]

@@ -28,7 +28,7 @@ from nodes.rooms.catalog_file import rooms_of
 from ops.cluster.directory import next_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Release, Reserve
 from projections.rooms.events import OPERATOR_ACTOR, faculty_actor
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 
 PER_TERM: Final = 179
 """Transactions of a term. They take most of its 380 classrooms and 60 labs. The number shares no factor with that of
@@ -75,7 +75,7 @@ def fill(directory: Path, transactions: int) -> None:
 class _History:
     """What a primary decides, batch by batch."""
 
-    def __init__(self, rooms: Rooms, faculties: Sequence[FacultyConfig], first_us: int) -> None:
+    def __init__(self, rooms: RoomsMachine, faculties: Sequence[FacultyConfig], first_us: int) -> None:
         self._rooms = rooms
         self._faculties = faculties
         self._end = LogHead(0, FIRST_EPOCH, EMPTY.hash, first_us)

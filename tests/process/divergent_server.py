@@ -10,20 +10,20 @@ import sys
 from es.machine import Event
 from es.replication import digests
 from ops import cli
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 
 
 def main(mode: str, *command: str) -> None:
     """Run the `aulario` arguments at the end of `command`."""
-    evolve = Rooms.evolve
+    evolve = RoomsMachine.evolve
 
-    def evolve_wrongly(rooms: Rooms, event: Event, seq: int, ts_us: int) -> None:
+    def evolve_wrongly(rooms: RoomsMachine, event: Event, seq: int, ts_us: int) -> None:
         evolve(rooms, event, seq, ts_us)
         rooms.inventory.faculties.update({number: name.upper() for number, name in rooms.inventory.faculties.items()})
 
     digests.SMALL_LOG_INTERVAL_US = 500_000  # type: ignore[misc]
     if mode == "divergent":
-        Rooms.evolve = evolve_wrongly  # type: ignore[method-assign, assignment]
+        RoomsMachine.evolve = evolve_wrongly  # type: ignore[method-assign, assignment]
     sys.argv = ["aulario", *command[command.index("ops.cli") + 1 :]]
     cli.main()
 

@@ -23,7 +23,7 @@ from ops.cluster.applications import projections_of
 from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
 from projections.rooms.catalog import default_catalog
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, spawn, wait_for
 from tests.unit.rooms.driver import Driver
 
@@ -36,7 +36,7 @@ def directory(tmp_path: Path) -> Path:
     """A stopped cluster. Server a has snapshots, signed with its key, of all but the last allocation."""
     directory = tmp_path / "c"
     assert aulario("init", "--dir", directory, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
-    config, driver = config_in_force(directory), Driver(Rooms(default_catalog()))
+    config, driver = config_in_force(directory), Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     for number in range(20):
         driver.allocate(f"t{number}", 2, 1, term=config.term)

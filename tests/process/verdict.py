@@ -8,8 +8,8 @@ from typing import Any
 
 from ops.log.audit import broken_rules
 from ops.log.reader import committed, opened
-from projections.rooms.checker import Observation
-from projections.rooms.export import Exporter
+from projections.rooms.checker import ObservedAllocation
+from projections.rooms.export import EventExporter
 from projections.rooms.identity import transaction_id_of
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.wire_client import Message
@@ -30,10 +30,10 @@ class Journal:
             assert _lasting(first) == _lasting(result), "one transaction, two results"
         return result
 
-    def accepted(self) -> list[Observation]:
+    def accepted(self) -> list[ObservedAllocation]:
         """Every ACCEPTED, for the checker."""
         return [
-            Observation(
+            ObservedAllocation(
                 transaction_id, faculty_id, res["recibo"]["seq"], res["recibo"]["hash"],
                 res["aulas"], res["laboratorios"], res["moviles"], res["recibo"]["epoch"],
             )
@@ -83,7 +83,7 @@ def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
             return log.head().seq == log.commit_seq()
 
     wait_for(settled, f"a commit point at the head of {data}")
-    exporter = Exporter()
+    exporter = EventExporter()
     events = [event for batch in _batches(data) for event in exporter.feed(batch)]
     return [event for event in events if event["body"].get("transaction_id") == transaction_id]
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from es.machine import ReadResult
 from projections.rooms import commands
-from projections.rooms.checker import Observation, check_rooms
+from projections.rooms.checker import ObservedAllocation, check_rooms
 from projections.rooms.commands import Answer, Proposal, RaiseAlert, Release, Reserve, Result
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import COMMANDS, STEPS, machine, play
@@ -38,7 +38,7 @@ def test_every_accepted_stands_in_the_log_with_its_rooms(steps: list[Any]) -> No
                 batch = next(batch for batch in driver.batches if batch.first_seq <= seq <= batch.last_seq)
                 result = decision.answer
                 rooms = result.classrooms, result.labs, result.mobile
-                seen.append(Observation(step.transaction_id, step.faculty_id, seq, batch.hash.hex(), *rooms))
+                seen.append(ObservedAllocation(step.transaction_id, step.faculty_id, seq, batch.hash.hex(), *rooms))
         elif isinstance(step, Reserve | Release):
             driver.do(step)
     assert check_rooms(driver.batches, seen) == []

@@ -6,7 +6,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from projections.rooms.catalog import Catalog, Room
-from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE, Selection
+from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE, RoomSelection
 
 choose = POLICIES[WHOLE_THEN_MOBILE].choose
 
@@ -82,13 +82,13 @@ def test_one_building_if_one_can_hold_it_all_and_the_lowest_of_them(
 
 def test_a_program_moves_to_the_next_building_rather_than_be_split() -> None:
     first = choose(CAMPUS, CAMPUS.every, 3, 1, False)
-    assert first == Selection((0, 1, 2), (4,), ())
+    assert first == RoomSelection((0, 1, 2), (4,), ())
     second = choose(CAMPUS, CAMPUS.every ^ CAMPUS.mask((0, 1, 2, 4)), 2, 1, False)
-    assert second == Selection((6, 7), (10,), ())
+    assert second == RoomSelection((6, 7), (10,), ())
 
 
 def test_a_request_too_large_for_any_building_takes_the_lowest_rooms() -> None:
-    assert choose(CAMPUS, CAMPUS.every, 5, 3, False) == Selection((0, 1, 2, 3, 6), (4, 5, 10), ())
+    assert choose(CAMPUS, CAMPUS.every, 5, 3, False) == RoomSelection((0, 1, 2, 3, 6), (4, 5, 10), ())
 
 
 def test_the_names_and_numbers_of_policies_are_theirs_alone() -> None:

@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Answer, CloseTerm, Proposal
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 CATALOG = Catalog.of(Room(f"C{n}", "classroom", "B1", 1) for n in range(100))
 TIGHT = st.sampled_from([
-    Bounds(**{f"{name}_max": 9})
+    Quotas(**{f"{name}_max": 9})
     for name in ("open_terms", "terms_ever", "transactions_per_term", "transactions", "holds", "programs")
 ])  # fmt: skip
 HOSTILE, HONEST = 1, 2
@@ -34,8 +34,8 @@ FLOODS = st.lists(
 becomes of each."""
 
 
-def play(bounds: Bounds, floods: list[tuple[int, int, str, str]], programs_max: int) -> Driver:
-    driver = Driver(Rooms(CATALOG, hold_ms=1, bounds=bounds))
+def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: int) -> Driver:
+    driver = Driver(RoomsMachine(CATALOG, hold_ms=1, bounds=bounds))
     number = 0
     for count, programs, term, ending in floods:
         for _ in range(count):
@@ -55,7 +55,7 @@ def play(bounds: Bounds, floods: list[tuple[int, int, str, str]], programs_max: 
 
 @settings(max_examples=300, deadline=None)
 @given(TIGHT, FLOODS)
-def test_another_faculty_opens_a_term_registers_a_program_and_reserves(bounds: Bounds, floods: list[Any]) -> None:
+def test_another_faculty_opens_a_term_registers_a_program_and_reserves(bounds: Quotas, floods: list[Any]) -> None:
     driver = play(bounds, floods, programs_max=20)
     assert isinstance(driver.reserve("mine", 1, 0, faculty_id=HONEST, term="mine"), Proposal)
     for term in list(driver.machine.inventory.terms.values())[:1]:
@@ -67,7 +67,7 @@ def test_another_faculty_opens_a_term_registers_a_program_and_reserves(bounds: B
 
 @settings(max_examples=300, deadline=None)
 @given(TIGHT, FLOODS)
-def test_another_program_of_the_same_faculty_opens_a_term_and_reserves(bounds: Bounds, floods: list[Any]) -> None:
+def test_another_program_of_the_same_faculty_opens_a_term_and_reserves(bounds: Quotas, floods: list[Any]) -> None:
     driver = play(bounds, floods, programs_max=1)
     driver.now_us += 1_000  # proposals are the faculty's, and end by themselves
     assert isinstance(driver.reserve("mine", 1, 0, program_id=2, term="mine"), Proposal)

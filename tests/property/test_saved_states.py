@@ -11,19 +11,19 @@ from hypothesis import strategies as st
 from es.machine import Machine
 from projections.chat.registry import (
     BeginEpoch,
-    Command,
     CreateGroup,
     CreateUser,
     DestroyGroup,
     DestroyUser,
+    GroupRegistry,
     Join,
     Leave,
-    Registry,
+    RegistryCommand,
 )
-from projections.rooms.campus import Campus
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.machine import Rooms
-from projections.rooms.requests import Requests
+from projections.rooms.campus import RoomStatusQuery
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.requests import RequestQuery
 from tests.replay.kept_logs import history
 from tests.unit.rooms import histories, term_histories
 from tests.unit.rooms.driver import Driver, fold
@@ -47,7 +47,7 @@ def check(driver: Driver, cut: int, commands: list[Any]) -> None:
     """Fold the history up to a cut, save the state and read it back, and go on. Compare with the state that was never
     saved, and with what that decides."""
     machine = driver.machine.fresh()
-    restored: Rooms | None = None
+    restored: RoomsMachine | None = None
     at = cut % (len(driver.batches) + 1)
     for number, batch in enumerate(driver.batches):
         if number == at:
@@ -97,18 +97,18 @@ def test_a_history_with_every_kind_of_event_can_be_cut_anywhere() -> None:
 def test_a_chronicle_goes_on_from_a_saved_one(steps: list[Any], cut: int) -> None:
     batches = term_histories.play(steps).batches
     at = cut % (len(batches) + 1)
-    past = Chronicle.of(batches[:at])
-    restored = Chronicle()
+    past = RequestHistory.of(batches[:at])
+    restored = RequestHistory()
     restored.restore(msgpack.unpackb(msgpack.packb(past.to_plain()), use_list=False))
     restored.seq = past.seq
     for batch in batches[at:]:
         past.apply(batch)
         restored.apply(batch)
     assert restored.to_plain() == past.to_plain()
-    assert Requests(restored).search(limit=100) == Requests(past).search(limit=100)
+    assert RequestQuery(restored).search(limit=100) == RequestQuery(past).search(limit=100)
     for name in past.terms:
-        assert Campus(restored).rooms(name) == Campus(past).rooms(name)
-        assert Campus(restored).tenants(name) == Campus(past).tenants(name)
+        assert RoomStatusQuery(restored).rooms(name) == RoomStatusQuery(past).rooms(name)
+        assert RoomStatusQuery(restored).tenants(name) == RoomStatusQuery(past).tenants(name)
 
 
 GROUPS, USERS = st.sampled_from("gh"), st.sampled_from("uv")
@@ -122,9 +122,11 @@ REQUESTS = st.one_of(
 @settings(max_examples=100, deadline=None)
 @given(st.lists(REQUESTS, max_size=30), REQUESTS)
 def test_groups_go_on_from_a_saved_state(requests: list[Any], last: Any) -> None:
-    driver: Any = Driver(Registry())  # type: ignore[arg-type]
+    driver: Any = Driver(GroupRegistry())  # type: ignore[arg-type]
     for request in requests:
-        driver.do(Command("operator:ana", request))
+        driver.do(RegistryCommand("operator:ana", request))
     restored = again(driver.machine)
     assert saved(restored) == saved(driver.machine)
-    assert restored.decide(Command("operator:ana", last), 0) == driver.machine.decide(Command("operator:ana", last), 0)
+    assert restored.decide(RegistryCommand("operator:ana", last), 0) == driver.machine.decide(
+        RegistryCommand("operator:ana", last), 0
+    )

@@ -26,13 +26,13 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
-from projections.rooms.catalog_rows import Faculty
+from projections.rooms.catalog_rows import OwningFaculty
 from projections.rooms.commands import Answer, Change, CloseTerm, Correct, OpenTerm, RaiseAlert, Release, Reserve
 from projections.rooms.events import VERSIONS
-from projections.rooms.export import Exporter
-from projections.rooms.fit import Fit
+from projections.rooms.export import EventExporter
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
@@ -43,9 +43,9 @@ PATIENT_HOLD_MS = 1_000 * HOLD_MS
 OTHER_KERNEL_EVENTS = kernel.InSyncChanged(("a",)), kernel.ClockAnomaly(-3_600_000_000), kernel.ReadConfirmed()
 
 
-def rooms() -> Rooms:
+def rooms() -> RoomsMachine:
     """The application that the kept logs are folded into."""
-    return Rooms(CATALOG, hold_ms=PATIENT_HOLD_MS)
+    return RoomsMachine(CATALOG, hold_ms=PATIENT_HOLD_MS)
 
 
 def names() -> list[str]:
@@ -73,7 +73,7 @@ def kinds_of(batch: Batch) -> set[str]:
 
 def told(log: LmdbLog) -> dict[str, Any]:
     """What a log comes to: the end of its chain, its kinds of events, and digests of the state and of the export."""
-    fold, exporter, kinds = Fold([rooms()]), Exporter(), set()
+    fold, exporter, kinds = Fold([rooms()]), EventExporter(), set()
     exported = sha256()
     for batch in log.batches():
         fold.apply(batch)
@@ -89,7 +89,7 @@ def told(log: LmdbLog) -> dict[str, Any]:
 
 def digest(machine: Machine) -> str:
     """Of an application's whole state."""
-    assert isinstance(machine, Rooms)
+    assert isinstance(machine, RoomsMachine)
     return sha256(msgpack.packb(machine.inventory.to_plain())).hexdigest()
 
 
@@ -137,7 +137,7 @@ def change_rooms(driver: Driver) -> None:
     driver.do(OpenTerm("open", "2027-1", LABELLED.rooms, "operator:ana"))
     driver.do(Reserve("labelled", 1, "F1", 1, "P1", "2027-1", 1, 1, False))
     for number, asked in enumerate((1, 4)):
-        fit = Fit(40, ("Accesible",), ("A",))
+        fit = Requirements(40, ("Accesible",), ("A",))
         driver.do(Reserve(f"fit {number}", 1, "F1", 1, "P1", "2027-1", asked, 0, False, fit))
     driver.do(Answer("fit 0", 1, True))
     [taken] = driver.accept("fit 0").classrooms
@@ -154,21 +154,21 @@ def share_rooms(driver: Driver) -> None:
     with weeks."""
     driver.do(OpenTerm("small", "2027-2", LABELLED.rooms[:1], "operator:ana"))
     for number, hours in enumerate((("MO 08:00-09:50", "WE 08:00-09:50"), ("MO 10:00-11:50",), ("WE 09:00-10:50",))):
-        fit = Fit(20, (), (), hours_of(hours), f"0{number}")
+        fit = Requirements(20, (), (), hours_of(hours), f"0{number}")
         driver.do(Reserve(f"group {number}", 1, "F1", 1, "P1", "2027-2", 1, 0, False, fit))
         driver.do(Answer(f"group {number}", 1, True))
     driver.do(OpenTerm("larger", "2027-2", LABELLED.rooms[:2], "operator:ana"))
     changes = (Change(1, "group 1", LABELLED.rooms[0].id, None),)
     driver.do(Correct("move", "2027-2", "operator:ana", "wheelchair", (), (), changes))
     for number, weeks in enumerate(("1-7", "8", "7")):
-        fit = Fit(20, (), ("A2",), hours_of(["TU 08:00-09:50"]), "lab", weeks_of([weeks]))
+        fit = Requirements(20, (), ("A2",), hours_of(["TU 08:00-09:50"]), "lab", weeks_of([weeks]))
         driver.do(Reserve(f"weeks {number}", 1, "F1", 1, "P1", "2027-2", 1 + number // 2, 0, False, fit))
         driver.do(Answer(f"weeks {number}", 1, True))
 
 
 def keep_rooms(driver: Driver) -> None:
     """A room is kept for a faculty: another one is denied it, and gets it from an operator."""
-    common, kept = LABELLED.rooms[0], LABELLED.rooms[1]._replace(kept_for=(Faculty(2, "F2"),))
+    common, kept = LABELLED.rooms[0], LABELLED.rooms[1]._replace(kept_for=(OwningFaculty(2, "F2"),))
     driver.do(OpenTerm("kept", "2028-1", (common, kept), "operator:ana"))
     driver.do(Reserve("both", 1, "F1", 1, "P1", "2028-1", 2, 0, False))
     for faculty in (1, 2):

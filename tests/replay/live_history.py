@@ -14,7 +14,7 @@ from es.log.lmdb_log import LmdbLog
 from es.machine import Event
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.identity import transaction_id_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.replication.driver import CLUSTER, Driver
 from tests.unit.rooms.histories import HOLD_MS, LABELLED
 from tests.unit.rooms.term_histories import NEW_ID, aimed
@@ -31,7 +31,7 @@ class LiveState(NamedTuple):
     rooms: dict[Key, set[str]]
 
 
-class RecordingRooms(Rooms):
+class RecordingRooms(RoomsMachine):
     def __init__(self) -> None:
         super().__init__(LABELLED, hold_ms=HOLD_MS)
         self.states = {0: self._state()}
@@ -58,7 +58,7 @@ class LivePrimary:
 
     @property
     def machine(self) -> Any:
-        return self._driver.replica.node.fold.machines[Rooms.name]
+        return self._driver.replica.node.fold.machines[RoomsMachine.name]
 
     def play(self, steps: Iterable[Any]) -> None:
         """Run the steps of tests.unit.rooms.term_histories, sealing a batch after every third one."""
@@ -88,7 +88,7 @@ class LivePrimary:
         log.close()
 
     def _submit(self, command: Any) -> None:
-        self._driver.replica.submit(object(), Rooms.name, command, self._driver.now)
+        self._driver.replica.submit(object(), RoomsMachine.name, command, self._driver.now)
 
     def _commit(self) -> None:
         self._driver.take(self._driver.replica.flush(self._driver.now))

@@ -14,7 +14,7 @@ from es.log.snapshot import state_digest
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
 from ops.rooms.allocation_filter import AllocationFilter
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Change, Correct, Reserve
 from projections.rooms.replay import VerifiedReplay
 from tests.replay.live_history import LivePrimary
@@ -71,7 +71,7 @@ def test_a17_the_state_replayed_to_any_event_is_the_live_state_at_that_event(ste
                 assert replay.apply(list(batches_until(log, 1, seq))) is None
             assert (replay.state.seq, state_digest(replay.state)) == (seq, live.digest)
             assert current_rooms(replay.history) == live.rooms
-            assert current_rooms(read_committed(data_dir, Chronicle(), at=SequencePoint(seq))) == live.rooms
+            assert current_rooms(read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))) == live.rooms
 
 
 @seeded
@@ -83,7 +83,7 @@ def test_a17_the_changes_since_any_event_are_the_difference_of_the_live_states(s
         return {key: pair for key, pair in pairs.items() if pair[0] != pair[1]}
 
     with played(steps) as (data_dir, states):
-        history = read_committed(data_dir, Chronicle())
+        history = read_committed(data_dir, RequestHistory())
     for seq, live in enumerate(states):
         changes = {key_of(one.allocation): (set(one.before), set(one.after)) for one in CURRENT.changes(history, seq)}
         assert changes == difference(live, states[-1])
@@ -100,7 +100,7 @@ def test_a17_the_changes_since_any_event_are_the_difference_of_the_live_states(s
 @example(THERE_AND_BACK)
 def test_a17_a_rooms_history_has_exactly_the_periods_in_which_the_live_server_gave_it_to_someone(steps):
     with played(steps) as (data_dir, states):
-        history = read_committed(data_dir, Chronicle())
+        history = read_committed(data_dir, RequestHistory())
     for name, term in history.terms.items():
         catalog = term.catalog
         for position, room in enumerate(catalog.rooms):

@@ -20,9 +20,9 @@ from ops.log.reader import opened
 from ops.terminal.progress import FILE_INTERVAL_S, progress
 from projections.rooms import events
 from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Change, Correct, OpenTerm, Release
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
@@ -44,7 +44,7 @@ GRANTED_US, MOVED_US, SWAPPED_US, RELEASED_US = utc_us(3, 9), utc_us(4, 14, 30, 
 
 def timetable():
     """Three programs get a room each; then one is moved, two swap rooms, and one releases its room."""
-    driver = Driver(Rooms(default_catalog()), GRANTED_US)
+    driver = Driver(RoomsMachine(default_catalog()), GRANTED_US)
     driver.begin_epoch()
     for number, program in enumerate(GRANTED, 1):
         driver.allocate(program, 1, 0, program_id=number, program=program)
@@ -138,7 +138,7 @@ def test_replay_prints_what_allocations_prints(copy, options):
 
 
 def test_other_commands_accept_the_same_points_and_ignore_a_newer_snapshot(cluster, tmp_path):
-    data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), Chronicle()
+    data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), RequestHistory()
     with opened(data_dir) as log:
         catch_up(history, log, SWAPPED_SEQ)
         SnapshotFiles(data_dir, ()).write(history, log, None)
@@ -239,7 +239,7 @@ def test_a_copy_takes_the_time_zone_of_its_own_cluster_or_of_the_one_that_is_nam
 
 
 def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
-    driver = Driver(Rooms(default_catalog()), GRANTED_US)
+    driver = Driver(RoomsMachine(default_catalog()), GRANTED_US)
     driver.begin_epoch()
     driver.allocate("Algebra", 3, 0)
     granted_seq = driver.batches[-1].last_seq
@@ -324,7 +324,7 @@ def test_a17_a_forged_event_with_valid_hashes_is_named(tmp_path, forged, rule):
 
 
 def test_the_log_of_another_application_is_not_called_damaged(tmp_path):
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     [first] = driver.batches
     entry = first.entries[0]._make((0, "chat", "GroupCreated", 1, "operator:ana", "", ("Chess",)))

@@ -11,7 +11,7 @@ import msgpack
 from hypothesis import given, settings
 
 from es.codec import decode_batch
-from projections.rooms.export import Exporter
+from projections.rooms.export import EventExporter
 from tests.unit.rooms.driver import fold, replays
 from tests.unit.rooms.histories import STEPS, machine, play
 from tests.waiting import WITHIN_S
@@ -67,7 +67,7 @@ def test_a_rebuilt_machine_decides_as_the_live_one(steps: list[Any]) -> None:
 def test_the_state_is_plain_data_and_every_event_can_be_exported(steps: list[Any]) -> None:
     driver = play(steps)
     msgpack.packb(driver.machine.to_plain())
-    exporter = Exporter()
+    exporter = EventExporter()
     lines = [line for batch in driver.batches for line in exporter.feed(batch)]
     assert [line["seq"] for line in lines] == list(range(1, len(lines) + 1))
 

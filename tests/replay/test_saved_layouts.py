@@ -8,7 +8,7 @@ import msgpack
 
 from es.log.snapshot import Projection, catch_up
 from es.replication.fold import Fold
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from tests.replay.kept_logs import kept, rooms
 
 NEWEST = "rooms-weeks"
@@ -21,7 +21,7 @@ SAVED = {
 
 def test_another_form_has_another_layout() -> None:
     found = {}
-    projections: tuple[Projection, ...] = Fold([rooms()]), Chronicle()
+    projections: tuple[Projection, ...] = Fold([rooms()]), RequestHistory()
     with kept(NEWEST) as log:
         for projection in projections:
             catch_up(projection, log, log.commit_seq())

@@ -8,7 +8,7 @@ from typing import Any
 
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
-from projections.rooms.machine import NAME, Rooms
+from projections.rooms.machine import NAME, RoomsMachine
 
 CATALOG = Catalog.of(
     Room(f"{kind[0].upper()}{number}", kind, "B", 30)
@@ -23,8 +23,8 @@ class RoomsVocabulary:
 
     application = NAME
 
-    def machine(self) -> Rooms:
-        return Rooms(CATALOG)
+    def machine(self) -> RoomsMachine:
+        return RoomsMachine(CATALOG)
 
     def command(self, words: Sequence[str]) -> Reserve | Answer | None:
         match words:

@@ -17,7 +17,7 @@ from ops.lab.scratch import free_base_port
 from ops.log.reader import committed, opened
 from ops.web.command import new_link
 from projections.rooms.catalog import default_catalog
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.ops.test_log_verification import keep, own_history, signed, store
 from tests.unit.rooms.driver import Driver, replays
@@ -46,7 +46,7 @@ def test_the_rooms_after_any_event_are_those_of_a_replay(site: Site, visit: Visi
     with opened(site.cluster.config.server("a").data) as log:
         batches = list(committed(log))
     replayed = {}
-    for batch, machine in zip(batches, replays(Rooms(default_catalog()), batches), strict=True):
+    for batch, machine in zip(batches, replays(RoomsMachine(default_catalog()), batches), strict=True):
         term = machine.inventory.terms.get(TERM)
         if term is not None:
             replayed[batch.last_seq] = tuple(map(sum, zip(term.classrooms()[:3], term.labs()[:3], strict=True)))
@@ -106,7 +106,7 @@ def test_the_badge_says_between_which_events_a_log_was_altered(browser: Browser,
 
 def history_of(program: str) -> Sequence[Batch]:
     """The log of a cluster in which one program has rooms."""
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2, program=program)
     return driver.batches

@@ -16,7 +16,7 @@ from ops.lab.scratch import free_base_port
 from ops.web.command import new_link
 from projections.rooms.catalog import parse_rooms
 from projections.rooms.limits import ROOMS_MAX
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario
 from tests.unit.rooms.driver import Driver
 from tests.web.site import pages_of
@@ -34,7 +34,7 @@ class University:
              "building": f"B{1 + number % BUILDINGS:02d}", "seats": "40"}
             for number in range(ROOMS_MAX)
         ]  # fmt: skip
-        self._driver = Driver(Rooms(parse_rooms(sorted(rows, key=lambda row: row["id"]))))
+        self._driver = Driver(RoomsMachine(parse_rooms(sorted(rows, key=lambda row: row["id"]))))
         self._driver.begin_epoch()
         self._term = config_in_force(directory).term
         self._log = LmdbLog.open(directory / "server-a")

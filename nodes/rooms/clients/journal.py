@@ -8,7 +8,7 @@ from typing import NamedTuple
 from es.testing.real_time import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import Res
-from projections.rooms.checker import Observation
+from projections.rooms.checker import ObservedAllocation
 from projections.rooms.commands import ACCEPTED, INVALID
 
 
@@ -25,7 +25,7 @@ class Journal:
     def __init__(self) -> None:
         self.statuses: Counter[str] = Counter()
         self.begun = 0
-        self.accepted: list[Observation] = []
+        self.accepted: list[ObservedAllocation] = []
         self.spans: list[RequestSpan] = []
         self.contradictions: list[str] = []
         self.new_result: NewResult | None = None
@@ -48,7 +48,7 @@ class Journal:
         self.spans.append(RequestSpan(began_us, ended_us, receipt.seq))
         if res.status == ACCEPTED:
             rooms = res.classrooms, res.labs, res.mobile
-            seen = Observation(res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch)
+            seen = ObservedAllocation(res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch)
             self.accepted.append(seen)
         if self._awaited_epoch is not None and receipt.epoch > self._awaited_epoch and self.new_result is None:
             self.new_result = NewResult(receipt.epoch, ended_us)

@@ -22,7 +22,7 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, Security, Socket
 from projections.rooms.commands import LIMIT_REACHED, UNAVAILABLE
-from projections.rooms.timings import DEFINITE, Told
+from projections.rooms.timings import DEFINITE, FinalReply
 
 ASKS_MAX: Final = 3
 SLACK_US: Final = 2_000_000
@@ -42,12 +42,12 @@ def run_crowd(
     in_flight_max: int,
     context: Context,
     security_of: Callable[[int], Security],
-    on_told: Callable[[Told], None],
+    on_told: Callable[[FinalReply], None],
     journal: Journal | None = None,
     *,
     on_result: Callable[[int, Res], bool] = lambda *_: True,
     stops_on_signals: bool = False,
-) -> list[Told]:
+) -> list[FinalReply]:
     """Send all requests, `in_flight_max` at a time, and return their outcomes in order of completion.
 
     on_told            called from the event loop with each outcome
@@ -78,7 +78,7 @@ class _ConcurrentRunner:
         in_flight_max: int,
         context: Context,
         security_of: Callable[[int], Security],
-        on_outcome: Callable[[Told], None],
+        on_outcome: Callable[[FinalReply], None],
         journal: Journal,
         on_result: Callable[[int, Res], bool],
     ) -> None:
@@ -86,7 +86,7 @@ class _ConcurrentRunner:
         self.context = context
         self.security_of = security_of
         self.limit = TimeLimit(SLACK_US, config.timing.answer_ms * 1_000 + SLACK_US)
-        self.outcomes: list[Told] = []
+        self.outcomes: list[FinalReply] = []
         self.journal = journal
         self.on_result = on_result
         self._on_outcome = on_outcome
@@ -111,7 +111,7 @@ class _ConcurrentRunner:
         if not self._in_flight:
             self.loop.stop()
 
-    def end(self, program: _ProgramCall, outcome: Told) -> None:
+    def end(self, program: _ProgramCall, outcome: FinalReply) -> None:
         """Record a program's final outcome."""
         self._in_flight.discard(program)
         self.outcomes.append(outcome)
@@ -187,9 +187,9 @@ class _ProgramCall:
         if not self._runner.on_result(self._faculty.id, res):
             self._runner.loop.stop()
 
-    def _outcome(self, res: Res) -> Told:
+    def _outcome(self, res: Res) -> FinalReply:
         request, faculty = self._request, self._faculty
-        return Told(
+        return FinalReply(
             faculty_id=faculty.id,
             program=request.program,
             transaction_id=res.transaction_id,

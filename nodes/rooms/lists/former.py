@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 from projections.rooms.hours import Hours, do_meet
 from projections.rooms.identity import transaction_id_of
 from projections.rooms.inventory import Inventory
-from projections.rooms.term import Taker, Term
+from projections.rooms.term import Term, TransactionKey
 
 Group: TypeAlias = tuple[int, int | None, str]
 """A section, identified by faculty id, program id and section name."""
@@ -28,7 +28,7 @@ class Wish(NamedTuple):
     program: str
     classrooms: int
     labs: int
-    fit: Fit | None = None
+    fit: Requirements | None = None
 
 
 class Former(NamedTuple):
@@ -40,7 +40,9 @@ class Former(NamedTuple):
     rooms: Sequence[str]
 
 
-def rooms_not_in_list(asked: Container[Taker], inventory: Inventory, term: Term) -> Mapping[Group, Sequence[Former]]:
+def rooms_not_in_list(
+    asked: Container[TransactionKey], inventory: Inventory, term: Term
+) -> Mapping[Group, Sequence[Former]]:
     """Return the confirmed allocations with meeting times, by section, except those of the requests in `asked`."""
     by_section = defaultdict[Group, list[Former]](list)
     for faculty_id, request_id, program_id, positions, is_held, hours in inventory.allocations(term):

@@ -26,7 +26,7 @@ from nodes.rooms.lists.kinds import LEFT_OUT, is_plain_kind, kind_of, meant_by
 from nodes.rooms.lists.listing import Listing, find_listing
 from nodes.rooms.lists.remarks import ListInvalid, Remark, Remarks
 from nodes.rooms.lists.tables import Row, read_source
-from projections.rooms.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, Faculty, Room, room_fault
+from projections.rooms.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
 from projections.rooms.limits import LABELS_MAX
 from projections.rooms.names import spelling
 
@@ -168,7 +168,7 @@ class _RoomRowParser:
             return 0
         return None if seats < 0 else seats
 
-    def _kept_for(self, row: Row) -> tuple[Faculty, ...]:
+    def _kept_for(self, row: Row) -> tuple[OwningFaculty, ...]:
         """Return the faculties to which the room is restricted.
 
         Other owners, such as departments, are ignored: they send no requests, so the room could never be allocated.
@@ -182,7 +182,7 @@ class _RoomRowParser:
             self.notes.add("kept", ", ".join(names[number] for number in numbers), rows=[row])
         else:
             self._unknown.setdefault(", ".join(unknown), []).append(row)
-        return tuple(Faculty(number, names[number]) for number in numbers)
+        return tuple(OwningFaculty(number, names[number]) for number in numbers)
 
     def note_unknown_faculties(self) -> None:
         """Add a single note for all owners that are not faculties, since there may be a hundred of them."""
@@ -224,7 +224,7 @@ def _distinct_rooms(entries: Sequence[_RoomRow], reader: _RoomRowParser) -> Sequ
         reader.notes.add("numbers", repr(shared))
         entries = [_RoomRow(row, _prefix_building(room)) for row, room in entries]
     found: dict[str, dict[Room, list[Row]]] = {}
-    owners: dict[str, set[Faculty]] = {}
+    owners: dict[str, set[OwningFaculty]] = {}
     for row, room in entries:
         owners.setdefault(room.id, set()).update(room.kept_for)
         found.setdefault(room.id, {}).setdefault(room._replace(kept_for=()), []).append(row)

@@ -16,9 +16,9 @@ from projections.rooms.events import faculty_actor
 from projections.rooms.fit import ANY
 from projections.rooms.identity import request_id_of
 from projections.rooms.limits import ID_MAX, LABELS_ASKED_MAX
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.names import KnownNames, spelling
-from projections.rooms.outcome import Outcome
+from projections.rooms.outcome import TransactionOutcome
 
 
 class Trial(NamedTuple):
@@ -47,7 +47,7 @@ class Rehearsal:
     is the current log time.
     """
 
-    def __init__(self, machine: Rooms, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
+    def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
         self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
         self._names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
@@ -98,7 +98,7 @@ class Rehearsal:
             if result.status == ACCEPTED and not is_known:
                 room_counts[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
-    def _outcome(self, wish: Wish) -> Outcome | None:
+    def _outcome(self, wish: Wish) -> TransactionOutcome | None:
         return self._machine.inventory.finished(wish.faculty_id, request_id_of(wish.transaction_id))
 
     def _latest(self, wish: Wish) -> Wish:

@@ -15,7 +15,7 @@ from nodes.rooms.lists.remarks import Remarks
 from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.wish_columns import CLASSROOMS, CODE, LABS, NEEDS, PREFERENCES, PROGRAM, names_codes
 from projections.rooms.catalog import SEATS_MAX
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 from projections.rooms.limits import ROOMS_PER_REQUEST_MAX
 
 
@@ -26,7 +26,7 @@ class Asked(NamedTuple):
     program: str
     classrooms: int
     labs: int
-    fit: Fit | None
+    fit: Requirements | None
 
 
 class RowReader:
@@ -70,7 +70,7 @@ class RowReader:
             return None
         needs = [*labels_in(composed(self._listing.cell(row, NEEDS))), *self._listing.labels(row)]
         preferences = labels_in(composed(self._listing.cell(row, PREFERENCES)))
-        fit = Fit(seats or 0, tuple(needs), tuple(preferences))
+        fit = Requirements(seats or 0, tuple(needs), tuple(preferences))
         return Asked(faculty_id, program, classrooms, labs or 0, None if fit == ANY else fit)
 
     def _faculty(self, row: Row, problems: Remarks) -> int | None:

@@ -28,7 +28,7 @@ from projections.rooms.commands import (
     NOT_ENOUGH_ROOMS,
     UNAVAILABLE,
 )
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.term import Occupancy, Term
 from projections.rooms.timings import Measured
 
@@ -174,7 +174,7 @@ class ServerMetrics(Collector):
         waiting = 0 if leading is None else leading.waiting
         yield GaugeMetricFamily("aulario_inflight", "Requests without an answer yet.", value=waiting)
         application = self._replica.node.fold.machines[machine.NAME]
-        assert isinstance(application, Rooms)
+        assert isinstance(application, RoomsMachine)
         terms = list(application.inventory.terms.values())
         yield self._rooms(terms)
         yield _bounds_used(application, terms)
@@ -195,7 +195,7 @@ class ServerMetrics(Collector):
         return term.name in self._terms, (term.held | term.confirmed).bit_count(), term.number
 
 
-def _bounds_used(application: Rooms, terms: list[Term]) -> GaugeMetricFamily:
+def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFamily:
     """Report the used fraction of each limit. One program can use at most a third, one faculty at most half."""
     family = GaugeMetricFamily("aulario_bound_used_ratio", "Used fraction of each state limit.", labels=["bound"])
     state, bounds = application.inventory, application.settings.bounds

@@ -27,9 +27,9 @@ from ops.lab.verdict import at_rest
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import committed, opened
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.export import Exporter
+from projections.rooms.export import EventExporter
 from projections.rooms.identity import request_id_of
-from projections.rooms.timings import DEFINITE, RequestTimings, Told, key_of
+from projections.rooms.timings import DEFINITE, FinalReply, RequestTimings, key_of
 
 SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02
@@ -112,7 +112,7 @@ def cp5(stage: Stage) -> Case:
                  "epoch_before": primary["epoch"], "times": times})  # fmt: skip
 
 
-def cp6(data_dirs: Sequence[Path], told: Sequence[Told]) -> Case:
+def cp6(data_dirs: Sequence[Path], told: Sequence[FinalReply]) -> Case:
     """Check that every final result is in every server's log. The cluster must be stopped."""
     definite = [result for result in told if result.status in DEFINITE]
     found = [_count_logged(data, definite) for data in data_dirs]
@@ -158,7 +158,7 @@ def _term(case: str) -> str:
     return f"{case}-{uuid4().hex[:8]}"
 
 
-def _ask(stage: Stage, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[Told]:
+def _ask(stage: Stage, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[FinalReply]:
     """Send the requests one at a time, wait until the logs are quiescent, and return the results."""
     results = stage.ask(_requests(faculty, term, *rooms), 1)
     _await_quiescence(stage)
@@ -173,7 +173,7 @@ def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> lis
     ]
 
 
-def _accepted(results: Sequence[Told]) -> int:
+def _accepted(results: Sequence[FinalReply]) -> int:
     return sum(result.status == ACCEPTED for result in results)
 
 
@@ -182,7 +182,7 @@ def _primary_data(stage: Stage) -> Path:
 
 
 def _exported(stage: Stage) -> Iterator[dict[str, Any]]:
-    exporter = Exporter()
+    exporter = EventExporter()
     with opened(_primary_data(stage)) as log:
         for batch in committed(log):
             yield from exporter.feed(batch)
@@ -197,7 +197,7 @@ def _events_of(stage: Stage, transaction_id: str | None) -> list[dict[str, Any]]
     return [event for event in _exported(stage) if event["body"].get("transaction_id") == transaction_id]
 
 
-def _events(stage: Stage, results: Sequence[Told]) -> list[dict[str, Any]]:
+def _events(stage: Stage, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
     """Return the event bodies of each transaction, keyed by event type."""
     found: dict[str | None, dict[str, Any]] = {result.transaction_id: {} for result in results}
     for event in _exported(stage):
@@ -207,11 +207,11 @@ def _events(stage: Stage, results: Sequence[Told]) -> list[dict[str, Any]]:
     return [found[result.transaction_id] for result in results]
 
 
-def _times_confirmed(stage: Stage, result: Told) -> int:
+def _times_confirmed(stage: Stage, result: FinalReply) -> int:
     return Counter(event["type"] for event in _events_of(stage, result.transaction_id))["Confirmed"]
 
 
-def _count_logged(data: Path, results: Sequence[Told]) -> int:
+def _count_logged(data: Path, results: Sequence[FinalReply]) -> int:
     """Count the results that a server's log records with the same status."""
     model = RequestTimings(len(results) * 2 + 1_000_000)
     with opened(data) as log:

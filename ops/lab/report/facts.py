@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from es.durability import naming
 from ops.cluster.directory import write_whole
-from projections.rooms.timings import Told
+from projections.rooms.timings import FinalReply
 
 RUN_FILE: Final = "run.json"
 PROGRAMS_FILE: Final = "programs.csv"
@@ -118,13 +118,13 @@ class NotARun(ValueError):
     """A run's file is malformed or has an unsupported format."""
 
 
-def write_run(directory: Path, run: Run, told: Iterable[Told]) -> None:
+def write_run(directory: Path, run: Run, told: Iterable[FinalReply]) -> None:
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
     write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
     with naming(path), path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file, lineterminator="\n")
-        rows.writerow(Told._fields)
+        rows.writerow(FinalReply._fields)
         rows.writerows(told)
 
 
@@ -151,7 +151,7 @@ def read_run(directory: Path) -> Run | None:
         raise NotARun(f"{path} is not a valid run file: {error}") from None
 
 
-def read_told(directory: Path) -> list[Told]:
+def read_told(directory: Path) -> list[FinalReply]:
     """Load the results that a run's programs received, if they were saved. May raise `NotARun` or `OSError`."""
     path = directory / PROGRAMS_FILE
     if not path.exists():
@@ -163,8 +163,8 @@ def read_told(directory: Path) -> list[Told]:
         raise NotARun(f"{path} is not a valid run file: {error}") from None
 
 
-def _parse_result(row: Mapping[str, str]) -> Told:
-    return Told(
+def _parse_result(row: Mapping[str, str]) -> FinalReply:
+    return FinalReply(
         int(row["faculty_id"]), row["program"], row["transaction_id"], row["term"] or None,
         int(row["classrooms"]), int(row["labs"]), row["pattern"], row["status"], row["code"] or None,
         int(row["epoch"]) if row["epoch"] else None, int(row["attempts"]), int(row["began_us"]), int(row["us"]),

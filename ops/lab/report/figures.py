@@ -12,7 +12,7 @@ from ops.lab.report.facts import Load, Run
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
-from projections.rooms.timings import Request, RequestTimings
+from projections.rooms.timings import RequestLatency, RequestTimings
 
 Plain = dict[str, Any]
 
@@ -38,7 +38,7 @@ class Cell(NamedTuple):
     pattern: str
     rounds: int
     seconds: float | None
-    requests: Sequence[Request]
+    requests: Sequence[RequestLatency]
 
 
 def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms: Sequence[Plain]) -> Plain:
@@ -68,8 +68,8 @@ def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms
     }  # fmt: skip
 
 
-def _cells_of_run(run: Run, requests: Iterable[Request]) -> list[Cell]:
-    by_term: dict[str, list[Request]] = {}
+def _cells_of_run(run: Run, requests: Iterable[RequestLatency]) -> list[Cell]:
+    by_term: dict[str, list[RequestLatency]] = {}
     for request in requests:
         by_term.setdefault(request.term or "", []).append(request)
     loads = list(dict.fromkeys(item.load for item in run.rounds))
@@ -82,9 +82,9 @@ def _cells_of_run(run: Run, requests: Iterable[Request]) -> list[Cell]:
     return cells
 
 
-def _cells_by_pattern(requests: Iterable[Request]) -> list[Cell]:
+def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[Cell]:
     """Group requests by pattern, for a cluster whose load did not come from `aulario report --run`."""
-    by_pattern: dict[str, list[Request]] = {}
+    by_pattern: dict[str, list[RequestLatency]] = {}
     for request in requests:
         if request.pattern is not None:
             by_pattern.setdefault(request.pattern, []).append(request)
@@ -162,7 +162,7 @@ def _programs(cells: Sequence[Cell], names: Mapping[int, str]) -> list[Plain]:
     ]
 
 
-def _strike(run: Run, requests: Iterable[Request]) -> Plain | None:
+def _strike(run: Run, requests: Iterable[RequestLatency]) -> Plain | None:
     strike = run.strike
     if strike is None:
         return None
@@ -181,7 +181,7 @@ def _strike(run: Run, requests: Iterable[Request]) -> Plain | None:
     }  # fmt: skip
 
 
-def _steps(run: Run, requests: Sequence[Request]) -> Iterator[Plain]:
+def _steps(run: Run, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
     for step in run.steps:
         matching = [request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix]
         statuses = Counter(request.status for request in matching)

@@ -11,7 +11,7 @@ from nodes.rooms.clients.program_crowd import Wish
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.lab.report.facts import Load, Round, Step, Strike
 from ops.lab.report.stage import Stage
-from projections.rooms.timings import Told
+from projections.rooms.timings import FinalReply
 
 FACULTIES: Final = 5
 """The number of faculties per pattern, and of programs per faculty."""
@@ -59,7 +59,7 @@ def strike(stage: Stage) -> Strike:
     completed = 0
     killed_us = 0
 
-    def on_result(_result: Told) -> None:
+    def on_result(_result: FinalReply) -> None:
         nonlocal completed, killed_us
         completed += 1
         if completed == STRUCK_REQUESTS // 2:

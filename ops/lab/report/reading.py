@@ -12,12 +12,12 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.timing_file import read_timings
 from ops.cluster.directory import write_whole
 from ops.log.reader import committed, furthest, logs_here, opened
-from projections.rooms.timings import FACULTY, SERVER, RequestTimings, Source, Told
+from projections.rooms.timings import FACULTY, SERVER, FinalReply, LatencySource, RequestTimings
 
 TIMINGS_FILE: Final = "timings.json"
 
 
-def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[Told]) -> RequestTimings:
+def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalReply]) -> RequestTimings:
     """Return the timings read model, updated from the longest committed log and all timing files on this host.
 
     The model is cached in `keep_in`. May raise `LogError` or `OSError`.
@@ -63,6 +63,6 @@ def _load_cached(path: Path, log: LmdbLog) -> RequestTimings:
 def _add_timings(model: RequestTimings, kind: str, name: str, data: Path) -> None:
     found = read_timings(data)
     if found is not None:
-        source = Source(kind, name, found.since_us)
+        source = LatencySource(kind, name, found.since_us)
         for timing in found.timings:
             model.take(source, timing)

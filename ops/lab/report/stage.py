@@ -18,7 +18,7 @@ from nodes.transport.sockets import Context, Security, context
 from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import RunningCluster
 from ops.terminal.exits import UNREACHABLE, Stopped
-from projections.rooms.timings import Told
+from projections.rooms.timings import FinalReply
 
 HEALED_WITHIN_S: Final = 30.0
 TERM_REQUESTS: Final = 40
@@ -35,14 +35,14 @@ class Stage:
     def __init__(self, cluster: RunningCluster, sockets: Context) -> None:
         self.cluster = cluster
         self.config = cluster.config
-        self.told: list[Told] = []
+        self.told: list[FinalReply] = []
         self.journal = Journal()
         self.sockets = sockets
         self._securities: dict[int, Security] = {}
 
     def ask(
-        self, wishes: Iterable[Wish], in_flight_max: int, on_told: Callable[[Told], None] = lambda _: None
-    ) -> list[Told]:
+        self, wishes: Iterable[Wish], in_flight_max: int, on_told: Callable[[FinalReply], None] = lambda _: None
+    ) -> list[FinalReply]:
         """Send the requests, at most `in_flight_max` at a time, and return their results."""
         results = run_crowd(self.config, wishes, in_flight_max, self.sockets, self._security_of, on_told, self.journal)
         self.told += results

@@ -17,15 +17,15 @@ from projections.chat.checker import check_registry
 from projections.chat.registry import (
     NAME,
     BeginEpoch,
-    Command,
     CreateGroup,
     CreateUser,
     DestroyGroup,
     DestroyUser,
+    GroupRegistry,
     Join,
     Leave,
-    Registry,
     RegistryAnswer,
+    RegistryCommand,
     Request,
 )
 
@@ -46,7 +46,7 @@ class ChatLoad(RetryingClients):
 
         self.epochs: dict[str, int] = {}
 
-    def next_command(self, client: RetryingClient) -> Command:
+    def next_command(self, client: RetryingClient) -> RegistryCommand:
         """Return a random command on the client's own or the shared users and groups."""
         own = f"{client.name}.{client.number}"
         group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
@@ -55,7 +55,7 @@ class ChatLoad(RetryingClients):
             CreateGroup(group), DestroyGroup(group), CreateUser(user, (group,)), DestroyUser(user),
             Join(user, group), Leave(user, group),
         ]  # fmt: skip
-        return Command(f"operator:{client.name}", self.random.choice(candidates))
+        return RegistryCommand(f"operator:{client.name}", self.random.choice(candidates))
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Check a reply, even if it answers an old attempt."""
@@ -82,7 +82,7 @@ class ChatLoad(RetryingClients):
             raise InvariantViolation(broken.rule, f"seq {broken.seq}: {broken.sentence}")
         replica = cluster.nodes["a"].replica
         state = None if replica is None else replica.node.fold.machines[NAME]
-        assert isinstance(state, Registry)
+        assert isinstance(state, GroupRegistry)
         for user, group in self.kept:
             if group not in state.users.get(user, ()):
                 raise InvariantViolation("member", f"{user} was added to {group!r} but is not a member")

@@ -7,17 +7,17 @@ from typing import Any
 from es.log.base import EventLog
 from es.testing.checker import InvariantChecker, InvariantViolation
 from projections.rooms import commands, events
-from projections.rooms.checker import EVENTS_OF_ENDINGS, Observation, Transaction, check_rooms
+from projections.rooms.checker import EVENTS_OF_ENDINGS, ObservedAllocation, Transaction, check_rooms
 from projections.rooms.commands import (
     Answer,
     CloseTerm,
     Correct,
-    Done,
     OpenTerm,
     Proposal,
     Release,
     Reserve,
     Result,
+    TermChangeResult,
     TermResult,
 )
 from projections.rooms.identity import transaction_id_of
@@ -46,7 +46,7 @@ class Journal:
         self.proposals: dict[Transaction, tuple[Proposal, int | None]] = {}
         self.results: dict[Transaction, tuple[Result, int | None]] = {}
         self.released: dict[Transaction, int | None] = {}
-        self.acts: dict[str, tuple[Done, int]] = {}
+        self.acts: dict[str, tuple[TermChangeResult, int]] = {}
         """Replies to operator commands on terms, with their sequence numbers, by transaction id."""
         self.closing: set[str] = set()
         self._closed: dict[str, tuple[TermResult, int | None]] = {}
@@ -98,7 +98,7 @@ class Journal:
 
     def _check_operator_command(self, command: OpenTerm | Correct, answer: Any, seq: int | None) -> None:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
-        if isinstance(answer, Done) and seq is not None:
+        if isinstance(answer, TermChangeResult) and seq is not None:
             first = self.acts.setdefault(command.transaction_id, (answer, seq))
             _expect((answer, seq) == first, command, (answer, seq), first)
 
@@ -139,7 +139,7 @@ class Journal:
     def check_log(self, log: EventLog) -> None:
         """Check the log with the rooms checker (I9), then check all receipts and the duration of all holds."""
         observed = [
-            Observation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
+            ObservedAllocation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
             for (faculty_id, transaction_id), (result, seq) in self.results.items()
             if result.status == commands.ACCEPTED and seq is not None
         ]

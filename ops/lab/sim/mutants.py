@@ -22,12 +22,12 @@ from projections.rooms.holds import Holds
 from projections.rooms.hours import Hours
 from projections.rooms.identity import act_key, request_id_of
 from projections.rooms.inventory import Inventory
-from projections.rooms.machine import Rooms
-from projections.rooms.outcome import Act, Outcome, pack_act
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.outcome import TermOperation, TransactionOutcome, pack_act
 from projections.rooms.term import RoomSet, Term
 from projections.rooms.timetable import Timetable
 
-_decide = Rooms.decide
+_decide = RoomsMachine.decide
 
 
 def _expire_silently(self: PrimaryRole, batch: BatchBuilder) -> None:
@@ -37,7 +37,7 @@ def _expire_silently(self: PrimaryRole, batch: BatchBuilder) -> None:
             machine.evolve(event, fold.seq, batch.ts_us)
 
 
-def _decide_again(self: Rooms, command: Any, now_us: int) -> Decision:
+def _decide_again(self: RoomsMachine, command: Any, now_us: int) -> Decision:
     if isinstance(command, Reserve) and command.term not in self.inventory.closed_terms:
         return decide._propose(self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us)
     return _decide(self, command, now_us)
@@ -86,7 +86,7 @@ def _forget_results(self: Inventory, actor: str, request_id: str | bytes) -> Non
     """Never find an earlier result for a request."""
 
 
-def _remember_newest(self: Inventory, event: Event, act: Act) -> None:
+def _remember_newest(self: Inventory, event: Event, act: TermOperation) -> None:
     key = act_key(event.actor, event.request_id)
     if self.sessions.get(key) is None:
         self.sessions.add(act.term, key, pack_act(act))
@@ -96,7 +96,7 @@ def _extend_nothing(self: Holds, by_us: int) -> None:
     """Leave the deadlines unchanged."""
 
 
-def _repeat_without_compare(state: Inventory, command: Reserve, kept: Outcome) -> Decision:
+def _repeat_without_compare(state: Inventory, command: Reserve, kept: TransactionOutcome) -> Decision:
     return ReadResult(decide._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
 
 
@@ -104,7 +104,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
         "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_expire", _expire_silently),)
     ),
-    "no duplicate table": Mutant("A10", "a retry is decided again", ((Rooms, "decide", _decide_again),)),
+    "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(
         "A10", "a different request with a known id gets the original request's result",
         ((decide, "_repeat_finished", _repeat_without_compare),),

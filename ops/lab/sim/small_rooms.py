@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from es.testing.cluster import SimulatedCluster
 from projections.rooms.catalog import CLASSROOM, LAB, Catalog, Room
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 
 HOLD_MS = 800
 """A short hold time, so that proposals expire within a schedule."""
@@ -30,18 +30,18 @@ JOINED = Catalog.of(
 )
 """A catalog with room features and two joined rooms that share a part."""
 
-BOUNDS = Bounds(holds_max=9)
+BOUNDS = Quotas(holds_max=9)
 """A low limit on holds, so that BUSY replies occur."""
 
 
-def machine() -> Rooms:
+def machine() -> RoomsMachine:
     """Return a rooms application that uses `CATALOG`."""
-    return Rooms(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
+    return RoomsMachine(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
-def machine_with_joined_rooms() -> Rooms:
+def machine_with_joined_rooms() -> RoomsMachine:
     """Return a rooms application that uses the `JOINED` catalog."""
-    return Rooms(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
+    return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
 def nothing_held(cluster: SimulatedCluster) -> bool:

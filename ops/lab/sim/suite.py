@@ -24,7 +24,7 @@ from ops.lab.sim.pool import Pool
 from ops.lab.sim.rooms_load import RoomsLoad
 from ops.lab.sim.small_rooms import machine, machine_with_joined_rooms
 from ops.lab.sim.terms_load import TermsLoad
-from projections.chat.registry import Registry
+from projections.chat.registry import GroupRegistry
 
 LEDGER = "ledger"
 ROOMS = "rooms"
@@ -37,7 +37,7 @@ LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload
     ROOMS: (lambda: (machine(),), RoomsLoad),
     FACULTIES: (lambda: (machine(),), FacultiesLoad),
     TERMS: (lambda: (machine_with_joined_rooms(),), TermsLoad),
-    CHAT: (lambda: (Registry(),), ChatLoad),
+    CHAT: (lambda: (GroupRegistry(),), ChatLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""
 

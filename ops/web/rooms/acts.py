@@ -23,7 +23,7 @@ from projections.rooms.campus import CLOSED, FREE, SHARED, TAKEN
 from projections.rooms.chronicle import CONFIRMED
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve
 from projections.rooms.limits import CHANGES_MAX
-from projections.rooms.requests import Story
+from projections.rooms.requests import RequestLifecycle
 
 AT_ONCE: Final = 32
 PATIENCE_S: Final = 1.0
@@ -51,7 +51,7 @@ def corrections_of(person: Person | None, cell: Cell) -> Sequence[str]:
     return () if operator_of(person) is None else possible.get(cell.state, ())
 
 
-def speaker_for(person: Person | None, story: Story) -> Principal | None:
+def speaker_for(person: Person | None, story: RequestLifecycle) -> Principal | None:
     """Return the principal as which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(story.faculty_id)
     if story.result != CONFIRMED or person is None:
@@ -59,7 +59,7 @@ def speaker_for(person: Person | None, story: Story) -> Principal | None:
     return operator_of(person) or (faculty if person.may_be(faculty) else None)
 
 
-def may_change(person: Person | None, story: Story) -> bool:
+def may_change(person: Person | None, story: RequestLifecycle) -> bool:
     """Return whether the user may change the meeting times of a request."""
     may_ask = person is not None and person.may_be(principals.program(story.faculty_id))
     return may_ask and bool(story.fit and story.fit.hours) and speaker_for(person, story) is not None

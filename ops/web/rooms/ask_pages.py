@@ -34,7 +34,7 @@ from ops.web.sessions import person_of
 from projections.rooms.catalog import SEATS_MAX
 from projections.rooms.chronicle import HELD
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Reserve
-from projections.rooms.fit import ANY, Fit
+from projections.rooms.fit import ANY, Requirements
 from projections.rooms.hours import Hours, hour_texts, in_weeks
 from projections.rooms.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
 from projections.rooms.weeks import Weeks, weeks_of
@@ -202,10 +202,10 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
         return None
 
 
-def _fit(values: Mapping[str, str], hours: Hours) -> Fit | None:
+def _fit(values: Mapping[str, str], hours: Hours) -> Requirements | None:
     """Build the requirements from the form, or return None if there are none."""
     seats, (needs, wishes) = int(values["puestos"] or 0), (tuple(labels_in(values[name])) for name in FIT[1:])
-    fit = Fit(seats, needs, wishes, hours, composed(values["grupo"]), (_weeks(values) or 0) if hours else 0)
+    fit = Requirements(seats, needs, wishes, hours, composed(values["grupo"]), (_weeks(values) or 0) if hours else 0)
     return None if fit == ANY else fit
 
 

@@ -24,7 +24,7 @@ from ops.web.sessions import person_of
 from ops.web.texts import Texts
 from projections.rooms.hours import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
 from projections.rooms.reasons import reason_of
-from projections.rooms.requests import Story
+from projections.rooms.requests import RequestLifecycle
 
 
 class Detail(NamedTuple):
@@ -38,10 +38,10 @@ class Detail(NamedTuple):
     """
 
     cell: Cell
-    story: Story | None
+    story: RequestLifecycle | None
     reason: str | None
-    history: Sequence[tuple[Story, bool]]
-    sharing: Sequence[tuple[Story, str]] = ()
+    history: Sequence[tuple[RequestLifecycle, bool]]
+    sharing: Sequence[tuple[RequestLifecycle, str]] = ()
     groups: int = 0
     minutes: int = 0
 
@@ -102,7 +102,7 @@ def _search(request: Request) -> Search:
 
 
 def _table(
-    plan: Plan, holders: Mapping[str, Sequence[Story]], say: Texts, search: Search
+    plan: Plan, holders: Mapping[str, Sequence[RequestLifecycle]], say: Texts, search: Search
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
     """Return the header and rows of the table of matching rooms, with one row per room and occupant."""
     kinds, states = say.table("rooms.kinds"), say.table("rooms.states")
@@ -152,7 +152,7 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
     )  # fmt: skip
 
 
-def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Story], int]:
+def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[RequestLifecycle], int]:
     """Return the requests that have a room by the hour, in weekly order, and the minutes per week that they occupy."""
     tenants = follower.campus.tenants(plan.term).get(cell.room.id, ()) if plan.has_begun else ()
     by_hour = [tenant for tenant in tenants if tenant.hours]
@@ -160,7 +160,7 @@ def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Story
     return stories, SLOT_MINUTES * len({slot for tenant in by_hour for slot in slots(tenant.hours)})
 
 
-def _allocation_reason(follower: Follower, story: Story, cell: Cell, say: Texts) -> str:
+def _allocation_reason(follower: Follower, story: RequestLifecycle, cell: Cell, say: Texts) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     for correction in reversed(story.corrections):
         if correction.to == cell.room.id:

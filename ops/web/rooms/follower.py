@@ -20,10 +20,10 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.child import Child, ChildEnded
 from ops.log.news import News, news_of
 from ops.terminal.exits import Stopped
-from projections.rooms.campus import Campus
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.log_view import LogView
-from projections.rooms.requests import Requests
+from projections.rooms.campus import RoomStatusQuery
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.log_view import EventLogQuery
+from projections.rooms.requests import RequestQuery
 
 FRESH_S: Final = 1.5
 """The read model counts as stale after this long without an update.
@@ -62,9 +62,9 @@ class Change(NamedTuple):
     requests: Collection[int]
 
 
-def _newest_snapshot(config: ClusterConfig) -> Chronicle:
+def _newest_snapshot(config: ClusterConfig) -> RequestHistory:
     """Load the read model from the newest local snapshot, if any. It is checked against the logs when they are read."""
-    newest, snapshot = Chronicle(), None
+    newest, snapshot = RequestHistory(), None
     for server in config.servers:
         with suppress(SnapshotUnusable):
             found = SnapshotFiles(server.data, ()).read(newest)
@@ -86,9 +86,9 @@ class Follower:
         self._servers = config.servers
         self.chronicle = _newest_snapshot(config)
         self._begins_after = self.chronicle.head
-        self.campus = Campus(self.chronicle)
-        self.requests = Requests(self.chronicle)
-        self.log = LogView(self.chronicle)
+        self.campus = RoomStatusQuery(self.chronicle)
+        self.requests = RequestQuery(self.chronicle)
+        self.log = EventLogQuery(self.chronicle)
         self._on_change: Callable[[Change], None]
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []

@@ -24,13 +24,13 @@ from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.requests import Story
+from projections.rooms.requests import RequestLifecycle
 
 
 def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) -> list[BaseRoute]:
     """Return the routes of the form for changing meeting times."""
 
-    def asked_story(request: Request) -> Story:
+    def asked_story(request: Request) -> RequestLifecycle:
         story = follower.requests.story(request.path_params["number"])
         if story is None:
             raise HTTPException(404, texts_in(request)("request.none_such", number=request.path_params["number"]))
@@ -38,7 +38,7 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
             raise HTTPException(403)
         return story
 
-    def shown(request: Request, story: Story, typed: str, error: str | None = None) -> Response:
+    def shown(request: Request, story: RequestLifecycle, typed: str, error: str | None = None) -> Response:
         status = 200 if error is None else 400
         return page(request, "rooms/hours.html", status, story=story, typed=typed, error=error)
 

@@ -25,7 +25,7 @@ from ops.web.texts import LANGUAGES, Texts, texts_of
 from projections.rooms.campus import FREE, HELD, SHARED, TAKEN, RoomState
 from projections.rooms.catalog import CLASSROOM, LAB, Room
 from projections.rooms.hours import Hours, do_meet, weeks_in
-from projections.rooms.requests import Story
+from projections.rooms.requests import RequestLifecycle
 
 MOBILE = "mobile"
 """A display-only state for a classroom that serves as a lab."""
@@ -119,7 +119,7 @@ class Plans:
         cells = [Cell(room, FREE, False, None, None) for room in self._catalog.single]
         return Plan(term, cells, has_begun=False, hours=hours)
 
-    def holders(self, plan: Plan) -> Mapping[str, Sequence[Story]]:
+    def holders(self, plan: Plan) -> Mapping[str, Sequence[RequestLifecycle]]:
         """Return the requests that occupy each room at the map's times, in weekly order."""
         if not plan.has_begun:
             return {}

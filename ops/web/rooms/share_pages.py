@@ -21,7 +21,7 @@ from ops.web.server import page, texts_in
 from ops.web.texts import Texts
 from projections.rooms.campus import SHARED
 from projections.rooms.catalog import CLASSROOM, LAB
-from projections.rooms.use import Stay, Uses
+from projections.rooms.use import RoomUsage, UtilizationQuery
 
 PATH: Final = "/reparto"
 KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)
@@ -36,9 +36,9 @@ USED: Final = ("hours", "used", "percent", "seats", "unknown")
 def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     """Return the routes of the utilization page and its downloads."""
 
-    def uses(plan: Plan, typed: Typed) -> Uses | None:
+    def uses(plan: Plan, typed: Typed) -> UtilizationQuery | None:
         """Return the utilization query for the term, or None if it has not been opened yet."""
-        return Uses(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
+        return UtilizationQuery(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
 
     async def shares(request: Request) -> Response:
         plan, say, typed = asked_plan(request, plans), texts_in(request), _when(request)
@@ -75,7 +75,7 @@ def _heads(say: Texts) -> Sequence[str]:
     return [say("request.faculty"), say("terms.rooms"), *(say(f"shares.{kind}") for kind in KINDS)]
 
 
-def _shares(uses: Uses) -> Sequence[Sequence[str | int]]:
+def _shares(uses: UtilizationQuery) -> Sequence[Sequence[str | int]]:
     """Count each faculty's rooms, in total and by kind, with the largest total first."""
     rooms = {(stay.faculty, stay.room.id, _kind(stay)) for stay in uses.stays if stay.faculty is not None}
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
@@ -85,7 +85,7 @@ def _shares(uses: Uses) -> Sequence[Sequence[str | int]]:
     return [(faculty, count.total(), *(count[kind] for kind in KINDS)) for faculty, count in most_first]
 
 
-def _kind(stay: Stay) -> str:
+def _kind(stay: RoomUsage) -> str:
     if stay.shared:
         return SHARED
     return MOBILE if stay.mobile else stay.room.kind
@@ -97,7 +97,7 @@ def _use_heads(say: Texts, by: str) -> Sequence[str]:
             *(say(f"shares.{name}") for name in USED)]  # fmt: skip
 
 
-def _use(uses: Uses, by: str) -> Iterator[Sequence[str | float | None]]:
+def _use(uses: UtilizationQuery, by: str) -> Iterator[Sequence[str | float | None]]:
     if by == ROOM:
         for room, use in uses.by_room().items():
             yield room.id, room.building, room.seats or None, *figures(use)

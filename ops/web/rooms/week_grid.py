@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.rooms.hours_words import times_in_words, weeks_in_words
-from projections.rooms.week import Meeting, Opening
+from projections.rooms.week import Meeting, OpeningHours
 
-USUAL: Final = Opening(8 * 60, 18 * 60, 5)
+USUAL: Final = OpeningHours(8 * 60, 18 * 60, 5)
 """The grid always covers these hours and days, so that users can request an empty room from it."""
 
 ASKED_MINUTES: Final = 60
@@ -70,10 +70,10 @@ def lasting(minutes: int) -> str:
     return f"h{minutes // 60} m{minutes % 60}"
 
 
-def hours_drawn(opening: Opening | None) -> Opening:
+def hours_drawn(opening: OpeningHours | None) -> OpeningHours:
     """Return the range that the grid covers: at least USUAL, and starting on a full hour."""
     first, last, days = opening or USUAL
-    return Opening(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
+    return OpeningHours(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
 
 def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Block]:

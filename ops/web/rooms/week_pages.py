@@ -25,7 +25,7 @@ from ops.web.texts import day as day_of
 from projections.rooms.campus import CLOSED
 from projections.rooms.catalog import LAB
 from projections.rooms.hours import DAYS, SLOT_MINUTES
-from projections.rooms.week import Meeting, Opening, opening_of, programs_in, week_of
+from projections.rooms.week import Meeting, OpeningHours, opening_of, programs_in, week_of
 
 PATH: Final = "/aulas/semana"
 ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"
@@ -124,7 +124,7 @@ def _address(plan: Plan, plans: Plans, about: str, name: str) -> str:
 
 
 def _sheet(
-    plan: Plan, drawn: Opening, name: str, meetings: Sequence[Meeting], say: Texts, cell: Cell | None = None
+    plan: Plan, drawn: OpeningHours, name: str, meetings: Sequence[Meeting], say: Texts, cell: Cell | None = None
 ) -> Sheet:
     by_hour = [meeting for meeting in meetings if meeting.day is not None]
     all_week = [meeting for meeting in meetings if meeting.day is None]
@@ -142,7 +142,7 @@ def _sheet(
 
 
 def _room_column(
-    plan: Plan, plans: Plans, drawn: Opening, cell: Cell, day: int, meetings: Sequence[Meeting], say: Texts
+    plan: Plan, plans: Plans, drawn: OpeningHours, cell: Cell, day: int, meetings: Sequence[Meeting], say: Texts
 ) -> Column:
     that_day = [meeting for meeting in meetings if meeting.day in (None, day)]
     link = f"{PATH}?{_address(plan, plans, ROOM, cell.room.id)}"

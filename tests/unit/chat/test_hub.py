@@ -16,7 +16,7 @@ from nodes.chat.wire import Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, parse
 from projections.chat.events import GroupCreated, GroupDestroyed, Joined, Left, UserDestroyed
-from projections.chat.registry import Registry
+from projections.chat.registry import GroupRegistry
 from tests.unit.chat.founded import batch_of, founded
 
 ANA, LUIS, EVA = Principal("user", "ana"), Principal("user", "luis"), Principal("censor", "eva")
@@ -32,7 +32,7 @@ def founded_hub() -> Hub[str]:
 
 
 def test_a_hub_may_begin_with_a_state_of_the_log() -> None:
-    state = Fold([Registry()])
+    state = Fold([GroupRegistry()])
     for batch in founded(OWN):
         state.apply(batch)
     hub: Hub[str] = Hub(state)

@@ -13,24 +13,24 @@ from projections.chat.checker import check_registry
 from projections.chat.events import EpochBegun, GroupCreated, GroupDestroyed, Joined, Left, Record, UserCreated
 from projections.chat.registry import (
     BeginEpoch,
-    Command,
     Confirm,
     CreateGroup,
     CreateUser,
     DestroyGroup,
     DestroyUser,
+    GroupRegistry,
     Join,
     Leave,
-    Registry,
     RegistryAnswer,
+    RegistryCommand,
     Request,
 )
 from tests.unit.chat.founded import batch_of
 
 
-def do(machine: Registry, request: Request) -> RegistryAnswer:
+def do(machine: GroupRegistry, request: Request) -> RegistryAnswer:
     """Decide a request, and record what it causes."""
-    decision = machine.decide(Command("operator:local", request), 0)
+    decision = machine.decide(RegistryCommand("operator:local", request), 0)
     if isinstance(decision, Accepted):
         for event in decision.events:
             machine.evolve(event, 1, 0)
@@ -40,9 +40,9 @@ def do(machine: Registry, request: Request) -> RegistryAnswer:
 
 
 @pytest.fixture
-def two_groups() -> Registry:
+def two_groups() -> GroupRegistry:
     """`ana` is in `one`; `two` is empty."""
-    machine = Registry()
+    machine = GroupRegistry()
     for request in (CreateGroup("one"), CreateGroup("two"), CreateUser("ana", ("one",))):
         assert do(machine, request).code == "OK"
     return machine
@@ -60,8 +60,8 @@ def two_groups() -> Registry:
         (Join("ana", "three"), "UNKNOWN_GROUP"),
     ],
 )
-def test_what_cannot_be_is_refused(two_groups: Registry, request_: Request, code: str) -> None:
-    decision = two_groups.decide(Command("operator:local", request_), 0)
+def test_what_cannot_be_is_refused(two_groups: GroupRegistry, request_: Request, code: str) -> None:
+    decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)
     assert isinstance(decision, Refused)
     assert decision.answer.code == code
     assert decision.answer.reason
@@ -72,17 +72,17 @@ def test_what_cannot_be_is_refused(two_groups: Registry, request_: Request, code
     [CreateGroup("one"), DestroyGroup("three"), CreateUser("ana", ("one",)), DestroyUser("luis"), Join("ana", "one"),
      Leave("ana", "two")],
 )  # fmt: skip
-def test_what_is_so_already_is_ok_and_no_event(two_groups: Registry, request_: Request) -> None:
-    assert two_groups.decide(Command("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
+def test_what_is_so_already_is_ok_and_no_event(two_groups: GroupRegistry, request_: Request) -> None:
+    assert two_groups.decide(RegistryCommand("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
 
 
 def test_a_lock_service_has_one_epoch_however_often_it_asks() -> None:
-    machine = Registry()
+    machine = GroupRegistry()
     assert [do(machine, BeginEpoch(life)).epoch for life in ("a", "a", "b", "a", "b")] == [1, 1, 2, 1, 2]
     assert do(machine, Confirm()).epoch == 2
 
 
-def test_bounds(two_groups: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bounds(two_groups: GroupRegistry, monkeypatch: pytest.MonkeyPatch) -> None:
     for bound in ("GROUPS_MAX", "USERS_MAX", "GROUPS_OF_USER_MAX"):
         monkeypatch.setattr(registry, bound, 1)
     for request in (CreateGroup("three"), CreateUser("luis", ("one",)), Join("ana", "two")):
@@ -101,10 +101,10 @@ def random_request(drawn: random.Random) -> Request:
 
 def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
     """The hub follows the log; the checker, written apart, finds every user in a group."""
-    drawn, machine, hub = random.Random(17), Registry(), Hub[str]()
+    drawn, machine, hub = random.Random(17), GroupRegistry(), Hub[str]()
     batches = []
     for _ in range(1_000):
-        decision = machine.decide(Command("operator:local", random_request(drawn)), 0)
+        decision = machine.decide(RegistryCommand("operator:local", random_request(drawn)), 0)
         if not isinstance(decision, Accepted):
             continue
         records = [event.body for event in decision.events]

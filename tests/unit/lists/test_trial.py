@@ -10,9 +10,9 @@ from nodes.rooms.lists.trial import Rehearsal, Trial
 from ops.rooms.send_wishes import outcome_of
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import Hours
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays
 
 IDS = [f"{number:08}-0000-5000-8000-000000000000" for number in range(4)]
@@ -33,7 +33,7 @@ def ask(driver: Driver, wish: Wish) -> None:
 
 
 def test_rows_are_decided_one_after_the_other_as_the_servers_would() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 370, 0)
     wishes = [
@@ -49,7 +49,7 @@ def test_rows_are_decided_one_after_the_other_as_the_servers_would() -> None:
 
 
 def test_a_wish_that_was_sent_keeps_its_result_unless_it_is_asked_anew() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 380, 0)
     driver.reserve(IDS[0], 2, 0)
@@ -64,7 +64,7 @@ def test_a_wish_that_was_sent_keeps_its_result_unless_it_is_asked_anew() -> None
 
 
 def test_a_wish_that_was_sent_shows_the_room_that_it_has_since_a_correction() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     [room] = driver.allocate(IDS[0], 1, 0, program="Sistemas").classrooms
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, IDS[0], room, "B02-C03"),)))
@@ -75,11 +75,11 @@ def test_a_wish_that_was_sent_shows_the_room_that_it_has_since_a_correction() ->
 def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> Wish:
     """Its id follows from what it asks for, as that of a row does."""
     transaction_id = str(uuid5(UUID(IDS[0]), f"{hours} {wishes} {group}"))
-    return Wish(line, transaction_id, 1, "Sistemas", 1, 0, Fit(0, (), wishes, hours, group))
+    return Wish(line, transaction_id, 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group))
 
 
 def test_a_changed_row_replaces_what_its_group_had_or_adds_to_it() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     room = driver.machine.settings.catalog.ids[7]
     first, corrected, second = by_hours(2, (96, 120), room), by_hours(2, (108, 132)), by_hours(3, (96, 120), group="02")
@@ -91,7 +91,7 @@ def test_a_changed_row_replaces_what_its_group_had_or_adds_to_it() -> None:
     ]
     assert added.result.classrooms != (room,)
     [replaced] = rehearse(driver, corrected, replaces=True)
-    assert (replaced.result.classrooms, replaced.wish.fit) == ((room,), Fit(0, (), (room,), (108, 132), "01"))
+    assert (replaced.result.classrooms, replaced.wish.fit) == ((room,), Requirements(0, (), (room,), (108, 132), "01"))
     driver.do(Release(first.transaction_id, 1, "operator:ana", "changed"))
     ask(driver, replaced.wish)
     [again] = rehearse(driver, corrected)
@@ -104,7 +104,7 @@ def test_a_changed_row_replaces_what_its_group_had_or_adds_to_it() -> None:
 
 
 def test_rooms_that_are_gone_are_wished_for_no_more() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     room = driver.machine.settings.catalog.ids[7]
     [trial] = rehearse(driver, by_hours(2, (96, 120), "Z-99", room))
@@ -112,7 +112,7 @@ def test_rooms_that_are_gone_are_wished_for_no_more() -> None:
 
 
 def test_a_row_replaces_no_more_than_it_changes() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     for wish in (by_hours(2, (96, 120), group=group) for group in ("", "01")):
         ask(driver, wish)

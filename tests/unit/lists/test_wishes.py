@@ -10,7 +10,7 @@ import pytest
 from nodes.rooms.lists.former import Wish
 from nodes.rooms.lists.remarks import ListInvalid
 from nodes.rooms.lists.wishes import WishList, read_wishes
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from tests.unit.lists.files import workbook
 
 FACULTIES = {1: "Ingeniería", 2: "Artes"}
@@ -28,7 +28,7 @@ def asked(wish: Wish) -> tuple[object, ...]:
 def test_a_row_is_a_request() -> None:
     found = read(f"{HEADER}\ningenieria;CIT1;Física;2;1;45;accesible, Mac;Bloque A\n2;;Piano;;;;;\n")
     assert [asked(wish) for wish in found.wishes] == [
-        (1, "CIT1 Física", 2, 1, Fit(45, ("accesible", "Mac"), ("Bloque A",))), (2, "Piano", 1, 0, None),
+        (1, "CIT1 Física", 2, 1, Requirements(45, ("accesible", "Mac"), ("Bloque A",))), (2, "Piano", 1, 0, None),
     ]  # fmt: skip
     assert (found.notes, found.problems) == ([], [])
 
@@ -39,7 +39,7 @@ def test_who_asks_for_labs_alone_gets_no_classroom() -> None:
 
 def test_headers_of_other_languages_are_known_or_passed_over() -> None:
     for header in ("Filière;Nombre de salles;Effectif", "Corso di studi;Numero di aule;Studenti"):
-        assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).wishes[0]) == (1, "Física", 2, 0, Fit(45))
+        assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).wishes[0]) == (1, "Física", 2, 0, Requirements(45))
     rows = "Bölüm;Fakülte;Öğrenci\nFizik;Artes;30\nKimya;Artes;45\n"
     with pytest.raises(ListInvalid) as invalid:
         read(rows)
@@ -54,7 +54,7 @@ def test_columns_can_be_named() -> None:
     with pytest.raises(ListInvalid, match="no column for programs: found ID SECCION, CODIGO SECCION"):
         read(sections, faculty_id=1)
     found = read(sections, faculty_id=1, columns="-,program,mac,-,seats")
-    assert asked(found.wishes[0]) == (1, "CIT1000_CA01", 1, 0, Fit(45, ("mac",)))
+    assert asked(found.wishes[0]) == (1, "CIT1000_CA01", 1, 0, Requirements(45, ("mac",)))
 
 
 def test_problems_are_named_with_their_line() -> None:

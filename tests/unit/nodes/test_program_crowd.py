@@ -19,13 +19,15 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
-from projections.rooms.timings import Told
+from projections.rooms.timings import FinalReply
 
 Answer = Callable[[str, int], Res | None]
 """What a scripted faculty says to a transaction's n-th request; None: nothing."""
 
 
-def crowd(directory: Path, answer: Answer, programs: int, in_flight_max: int, answer_ms: int) -> tuple[list[Told], int]:
+def crowd(
+    directory: Path, answer: Answer, programs: int, in_flight_max: int, answer_ms: int
+) -> tuple[list[FinalReply], int]:
     """What the programs of one scripted faculty are told, and how many requests it had at once at most."""
     context = sockets.context()
     router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
@@ -46,8 +48,8 @@ def crowd(directory: Path, answer: Answer, programs: int, in_flight_max: int, an
     return told, script.at_once_max
 
 
-def _run(config: ClusterConfig, wishes: list[Wish], in_flight_max: int, context: Context) -> list[Told]:
-    seen: list[Told] = []
+def _run(config: ClusterConfig, wishes: list[Wish], in_flight_max: int, context: Context) -> list[FinalReply]:
+    seen: list[FinalReply] = []
     told = run_crowd(config, wishes, in_flight_max, context, lambda _: OPEN, seen.append)
     assert seen == told
     return told

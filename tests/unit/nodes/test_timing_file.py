@@ -12,7 +12,7 @@ import pytest
 
 from nodes.rooms import timing_file
 from nodes.rooms.timing_file import FILE_NAME, OLD_NAME, TimingWriter, read_timings
-from projections.rooms.timings import Timing
+from projections.rooms.timings import LatencySample
 
 T1 = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 
@@ -29,7 +29,7 @@ def written(directory: Path, *us: int, file_bytes: int = timing_file.FILE_BYTES)
     assert writer.lost == 0
 
 
-def read(directory: Path) -> list[Timing]:
+def read(directory: Path) -> list[LatencySample]:
     found = read_timings(directory)
     assert found is not None
     return list(found.timings)
@@ -44,9 +44,11 @@ def test_what_was_added_is_read_again(tmp_path: Path, transaction_id: str) -> No
     writer.add([sol_prop])
     writer.close()
     assert read(tmp_path) == [
-        Timing(1, "sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250),
-        Timing(2, "program", "lbb", "INVALID", (1 << 31) - 1, 17, transaction_id, 10_001_000, 10_000_000, "CONFLICT"),
-        Timing(3, "sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250),
+        LatencySample(1, "sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250),
+        LatencySample(
+            2, "program", "lbb", "INVALID", (1 << 31) - 1, 17, transaction_id, 10_001_000, 10_000_000, "CONFLICT"
+        ),
+        LatencySample(3, "sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250),
     ]
 
 

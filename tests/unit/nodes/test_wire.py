@@ -14,7 +14,7 @@ from nodes.rooms.wire.schema import Closed, CloseRequest, Dropped, Invalid, Prog
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, join
 from projections.rooms.commands import Answer, Proposal, Reserve, Result, TermResult
 from projections.rooms.fields import spoken
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 
 SOL: dict[str, Any] = {
     "tipo": "SOL",
@@ -560,7 +560,7 @@ def test_joined_messages_arrive_as_arrays_within_the_limits(encoding: Encoding) 
 
 @both
 def test_what_rooms_have_to_be_like_goes_all_the_way(write: Any) -> None:
-    fit = Fit(45, ("accesible",), ("Bloque A",))
+    fit = Requirements(45, ("accesible",), ("Bloque A",))
     asked = {"puestos": 45, "requiere": ["accesible"], "prefiere": ["Bloque A"]}
     assert wire.decode_requests(write(SOL | asked)).messages == [RESERVE._replace(fit=fit)]
     assert wire.decode_requests(write(SOL | {"requiere": []})).messages == [RESERVE]

@@ -11,7 +11,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch import free_base_port
 from projections.rooms.catalog import default_catalog
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.driver import Driver
 
@@ -30,7 +30,7 @@ def first_history(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """What every `history` is a copy of: to make one takes longer than most of the commands that read it."""
     directory = tmp_path_factory.mktemp("history")
     assert aulario("init", "--dir", directory).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.reserve("t1", 7, 2)
     driver.accept("t1")

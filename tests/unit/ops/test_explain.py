@@ -10,9 +10,9 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import Room, default_catalog
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Release
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
@@ -24,12 +24,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A stopped cluster: B01-C01 was Sistemas', who gave it back, and is Física's now; Medicina was denied."""
     directory = tmp_path_factory.mktemp("c")
     assert aulario("init", "--dir", directory).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2)
     driver.do(Release("t1", 1, "operator:ana", "the roof leaks"))
     driver.allocate("t2", 3, 0, program_id=2, program="Física")
-    driver.allocate("t5", 1, 0, program_id=4, program="Arte", fit=Fit(40, hours=MONDAY, group="01"))
+    driver.allocate("t5", 1, 0, program_id=4, program="Arte", fit=Requirements(40, hours=MONDAY, group="01"))
     driver.reserve("t3", 400, 1, faculty_id=2, faculty="Salud", program="Medicina")
     for number, name in enumerate(("101", "101 Turing")):
         rooms = (Room(name, "classroom", "Campus", 40),)
@@ -90,7 +90,7 @@ def test_a_room_is_described_by_its_current_holders_whatever_its_name_or_term(tm
         singles = (Room(one, "classroom", "Campus", 40) for one in ("J1", "J2", name))
         return (*singles, Room("J1+J2", "classroom", "Campus", 80, parts=("J1", "J2")))
 
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.do(OpenTerm("open", "2025-2", listed("A7"), "operator:ana"))
     driver.allocate("t1", 1, 0, program_id=1, program="Algebra")

@@ -21,8 +21,8 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.web.rooms import follower as module
 from ops.web.rooms.follower import Change, Follower
 from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.machine import Rooms
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
@@ -38,7 +38,7 @@ def config(tmp_path: Path) -> ClusterConfig:
 
 
 def a_history(*transactions: str) -> Driver:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     for name in transactions:
         driver.allocate(name, 7, 2)
@@ -102,7 +102,7 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
     store(config, "a", driver.batches)
     data = config.server("a").data
     with closing(LmdbLog.open(data, readonly=True)) as log:
-        SnapshotFiles(data, ()).write(Chronicle.of(driver.batches), log, None)
+        SnapshotFiles(data, ()).write(RequestHistory.of(driver.batches), log, None)
 
     async def test() -> None:
         async with following(config) as (follower, changes):

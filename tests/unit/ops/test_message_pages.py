@@ -30,7 +30,7 @@ from ops.web.rooms.follower import Follower
 from ops.web.rooms.plan import Plans
 from ops.web.server import build
 from projections.rooms.catalog import default_catalog
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
@@ -142,7 +142,7 @@ async def running(site: Site) -> AsyncIterator[None]:
 
 
 def test_an_open_page_is_shown_which_rooms_its_program_has_now(site: Site) -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
 
     async def scenario() -> None:

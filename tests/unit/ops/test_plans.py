@@ -10,13 +10,13 @@ from ops.web.rooms.follower import Follower
 from ops.web.rooms.plan import Plans
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 
 def test_pages_mean_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
     config = replace(one_host(tmp_path, cluster_id="campus"), term="2026-1")
-    follower, driver = Follower(config), Driver(Rooms(default_catalog()))
+    follower, driver = Follower(config), Driver(RoomsMachine(default_catalog()))
     plans = Plans(follower, config)
 
     def meant() -> str:

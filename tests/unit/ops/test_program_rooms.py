@@ -19,9 +19,9 @@ from ops.web.rooms.plan import Plans
 from ops.web.texts import texts_of
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import DAYS, hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.rooms.driver import Driver
 
@@ -34,7 +34,7 @@ ANA = "operator:ana"
 def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, Follower, ProgramRooms]:
     monkeypatch.setattr(module, "SHARE", 0)
     config = one_host(tmp_path, cluster_id="campus")
-    follower, driver = Follower(config), Driver(Rooms(Catalog.of(ROOMS)))
+    follower, driver = Follower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
     driver.begin_epoch()
     return driver, follower, ProgramRooms(follower, Plans(follower, config), ["Arte"])
 
@@ -82,8 +82,8 @@ def test_the_present_class_comes_first(
 ) -> None:
     driver, follower, rooms = campus
     every_day = hours_of([f"{day} 08:00-09:50" for day in DAYS])
-    driver.allocate("t1", 2, 0, fit=Fit(hours=every_day, group="02", weeks=weeks_of(["1-7"])))
-    driver.allocate("t2", 1, 0, fit=Fit(hours=hours_of([f"{day} 07:00-08:00" for day in DAYS]), group="01"))
+    driver.allocate("t1", 2, 0, fit=Requirements(hours=every_day, group="02", weeks=weeks_of(["1-7"])))
+    driver.allocate("t2", 1, 0, fit=Requirements(hours=hours_of([f"{day} 07:00-08:00" for day in DAYS]), group="01"))
     follow(driver, follower)
 
     def days_at(hour: int, minute: int) -> tuple[Sequence[Day], Sequence[Day]]:
@@ -115,7 +115,7 @@ def test_a_group_reads_of_each_change_in_the_readers_language(
         return announcer._messages(event, texts_of(language))
 
     for group, hours in (("01", "MO 08:00-09:50"), ("02", "TU 08:00-09:50"), ("03", "WE 08:00-09:50")):
-        driver.allocate(group, 1, 0, fit=Fit(hours=hours_of([hours]), group=group))
+        driver.allocate(group, 1, 0, fit=Requirements(hours=hours_of([hours]), group=group))
     assert told() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
     assert told("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
     driver.allocate("t2", 1, 1, program_id=2, program="Arte")
@@ -130,7 +130,7 @@ def test_a_group_reads_of_each_change_in_the_readers_language(
     }
     driver.do(Release("01", 1, ANA, "canceled"))
     assert told() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50\nReason: canceled"}
-    driver.allocate("t4", 1, 0, term="2026-1", fit=Fit(group="Algebra 01"))
+    driver.allocate("t4", 1, 0, term="2026-1", fit=Requirements(group="Algebra 01"))
     assert told() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
     driver.do(CloseTerm("2026-1", ANA))
     assert told() == {"Avisos": "Term 2026-1 is over."}

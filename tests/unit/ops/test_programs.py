@@ -7,16 +7,16 @@ from pathlib import Path
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import default_catalog
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
 
 def test_each_program_is_listed_with_what_it_asked_for_and_what_it_has(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2)
     driver.reserve("t2", 400, 100)
@@ -24,9 +24,9 @@ def test_each_program_is_listed_with_what_it_asked_for_and_what_it_has(tmp_path:
     driver.allocate("t4", 3, 0, program_id=3, program="CIT1000 Física", term="2026-1")
     driver.allocate("t5", 1, 0, faculty_id=2, faculty="Artes", program="Sistemas")
     for day in ("MO", "TU"):
-        hours = Fit(hours=hours_of([f"{day} 08:00-10:00"]))
+        hours = Requirements(hours=hours_of([f"{day} 08:00-10:00"]))
         driver.allocate(f"{day}1", 1, 0, program_id=2, program="SISTEMAS", fit=hours)
-    driver.allocate("WE1", 1, 0, faculty_id=2, faculty="Artes", fit=Fit(hours=hours_of(["WE 08:00-10:00"])))
+    driver.allocate("WE1", 1, 0, faculty_id=2, faculty="Artes", fit=Requirements(hours=hours_of(["WE 08:00-10:00"])))
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()

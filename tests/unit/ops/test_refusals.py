@@ -17,9 +17,9 @@ from ops.web.rooms.refusals import in_words
 from ops.web.texts import texts_of
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.nodes.test_faculty_core import Faculty, only
 from tests.unit.rooms.driver import Driver, request
@@ -28,7 +28,7 @@ REPOSITORY = next(path for path in Path(__file__).parents if (path / "pyproject.
 TERM, ANA = "2025-2", "operator:ana"
 SPANISH = texts_of("es")
 ROOMS = Room("A1", "classroom", "A", 60, ("piano",)), Room("A2", "classroom", "A", 40, ("proyector",))
-MONDAY = Fit(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"]))
+MONDAY = Requirements(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"]))
 NEW_FIELDS = {"motivo", "valores"}
 
 
@@ -38,12 +38,12 @@ def move(transaction_id, room, to):
 
 REFUSALS = [
     (
-        request("t1", 1, 0, fit=Fit(needs=("horno",))),
+        request("t1", 1, 0, fit=Requirements(needs=("horno",))),
         "UNKNOWN_LABEL", {"label": "horno", "labels": ["piano", "proyector"], "more": 0},
         "Ninguna aula tiene horno; hay: piano, proyector.",
     ),
     (
-        request("t1", 1, 0, fit=Fit(seats=90)),
+        request("t1", 1, 0, fit=Requirements(seats=90)),
         "TOO_FEW_SEATS", {"seats": 90, "largest": 60},
         "Ninguna tiene 90 puestos; la más grande tiene 60.",
     ),
@@ -70,7 +70,7 @@ each_refusal = pytest.mark.parametrize(
 
 
 def allocated(program="Medicina", rooms=ROOMS):
-    driver = Driver(Rooms(Catalog.of(rooms)))
+    driver = Driver(RoomsMachine(Catalog.of(rooms)))
     driver.allocate("weekly", 1, 0, program=program)
     driver.allocate("hourly", 1, 0, program_id=2, program="Física", fit=MONDAY)
     return driver

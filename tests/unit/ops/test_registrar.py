@@ -34,7 +34,7 @@ from ops.rooms import release_and_term as registrar
 from ops.rooms.room_ranges import shortened
 from projections.rooms.catalog import Catalog, Room, default_catalog
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
@@ -51,7 +51,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     last of it."""
     directory = tmp_path_factory.mktemp("c")
     assert aulario("init", "--dir", directory, "--base-port", free_base_port()).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2)
     driver.do(CloseTerm("2025-2", "operator:ana"))
@@ -100,7 +100,7 @@ def test_allocations_as_csv_and_as_a_table_say_the_same(cluster: Path) -> None:
 
 
 def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Path, tmp_path: Path) -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0)
     driver.allocate("t2", 1, 0, program="Física")
@@ -127,7 +127,7 @@ def test_rooms_in_a_row_are_shortened() -> None:
 
 def test_rooms_with_blanks_in_their_names_can_be_told_apart(tmp_path: Path) -> None:
     rooms = [Room(name, "classroom", "Main", 40) for name in ("Lab", "Lab 1", "Lab 2", "Lab 3", "Room 1")]
-    driver = Driver(Rooms(Catalog.of(rooms)))
+    driver = Driver(RoomsMachine(Catalog.of(rooms)))
     driver.begin_epoch()
     driver.allocate("t1", 5, 0)
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, "t1", "Lab 2", ""),)))
@@ -162,7 +162,7 @@ def test_what_is_not_there_is_said(cluster: Path) -> None:
 
 
 def test_what_stands_is_found_however_its_name_is_typed(tmp_path: Path) -> None:
-    driver = Driver(Rooms(Catalog.of([Room("Biolog\u00eda", "classroom", "B01", 20)])))
+    driver = Driver(RoomsMachine(Catalog.of([Room("Biolog\u00eda", "classroom", "B01", 20)])))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, term="Oto\u00f1o")
     log = LmdbLog.create(tmp_path, NodeIdentity("c", "a", "i"))

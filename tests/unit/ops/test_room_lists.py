@@ -20,9 +20,9 @@ from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.lists.rooms import read_rooms
 from projections.rooms.catalog import Room, default_catalog
 from projections.rooms.commands import OpenTerm
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.lists.files import workbook
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
@@ -77,11 +77,11 @@ def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:
 
 def test_each_group_of_a_shared_room_has_a_line_and_the_list_can_be_read_again(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
     for group, meeting in (("02", "TU 08:00-10:00"), ("01", "MO 08:00-10:00")):
-        driver.allocate(group, 1, 0, term="2026-1", fit=Fit(30, hours=hours_of([meeting]), group=group))
+        driver.allocate(group, 1, 0, term="2026-1", fit=Requirements(30, hours=hours_of([meeting]), group=group))
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
@@ -135,7 +135,7 @@ def test_who_would_lose_sample_rooms_is_told_first(history: Path) -> None:
 
 def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
     driver.allocate("t1", 2, 0, term="2026-1")

@@ -13,9 +13,9 @@ from icalendar import Calendar
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.catalog import Catalog, Room
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
@@ -31,13 +31,13 @@ def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
     only."""
     directory = tmp_path_factory.mktemp("campus")
     assert aulario("init", "--dir", directory).returncode == 0
-    driver = Driver(Rooms(Catalog.of(Room(name, "classroom", name[0], 45) for name in ("A1", "A2", "B1", "C1"))))
+    driver = Driver(RoomsMachine(Catalog.of(Room(name, "classroom", name[0], 45) for name in ("A1", "A2", "B1", "C1"))))
     driver.begin_epoch()
     hours = hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 22:00-24:00"])
-    driver.allocate("t,1", 2, 0, program=PROGRAM, fit=Fit(45, hours=hours, group="02"))
-    driver.allocate("t2", 1, 0, program_id=2, program="=Arte", fit=Fit(hours=hours_of(["MO 09:50-12:00"])))
+    driver.allocate("t,1", 2, 0, program=PROGRAM, fit=Requirements(45, hours=hours, group="02"))
+    driver.allocate("t2", 1, 0, program_id=2, program="=Arte", fit=Requirements(hours=hours_of(["MO 09:50-12:00"])))
     driver.allocate("t3", 1, 0, program_id=3, program="Música")
-    some = Fit(20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"]))
+    some = Requirements(20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"]))
     driver.allocate("t4", 1, 0, program_id=4, program="Taller", fit=some)
     log = LmdbLog.open(directory / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))

@@ -9,7 +9,7 @@ from uuid import UUID
 from nodes.config.cluster import ClusterConfig, FacultyName, one_host
 from ops.lab.report.facts import Case, Load, Round, Run, Step, Strike, Usage
 from ops.lab.report.figures import figures
-from projections.rooms.timings import Recovery, RequestTimings, Told
+from projections.rooms.timings import FailoverTiming, FinalReply, RequestTimings
 
 PROGRAMS = ("Álgebra", "Física")
 ASYNC, LBB = Load("async", 7, 2), Load("lbb", 10, 4)
@@ -33,7 +33,7 @@ USAGE = (
 )
 HOST = {"cores": 2, "machine": "x86_64", "kernel": "6.1", "python": "3.11"}
 RUN = Run("2026-01-02T03:04:05+00:00", 12.5, 2, HOST, {"security": "none"}, ROUNDS, STRIKE, STEPS, CASES, USAGE)
-RECOVERY = Recovery(2, "b", 40, 1, 410, 25, 3.5)
+RECOVERY = FailoverTiming(2, "b", 40, 1, 410, 25, 3.5)
 ROOMS = [
     {"term": "async-2", "name": "async 7+2",
      "classrooms": {"free": 340, "held": 7, "confirmed": 33, "mobile": 4},
@@ -46,15 +46,15 @@ def config(directory: Path) -> ClusterConfig:
     return one_host(directory, cluster_id="c", faculties=2, names=names)
 
 
-def told(number: int, term: str, load: Load, status: str = "ACCEPTED") -> Told:
+def told(number: int, term: str, load: Load, status: str = "ACCEPTED") -> FinalReply:
     """The n-th request: it took n ms at its program."""
-    return Told(
+    return FinalReply(
         1 if load is ASYNC else 2, PROGRAMS[number % 2], str(UUID(int=number)), term, load.classrooms, load.labs,
         load.pattern, status, None, 2, 1, 4_990_000 + number, 1_000 * number,
     )  # fmt: skip
 
 
-def everything_told() -> list[Told]:
+def everything_told() -> list[FinalReply]:
     """Ten requests a round; the last one of every round is denied."""
     requests = [
         told(10 * place + number, one.term, one.load, "DENIED" if number == 9 else "ACCEPTED")

@@ -7,7 +7,7 @@ from pathlib import Path
 from ops.lab.report.figures import figures
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.tables import OUTCOMES
-from projections.rooms.timings import RequestTimings, Source, Timing
+from projections.rooms.timings import LatencySample, LatencySource, RequestTimings
 from tests.unit.report.a_run import ASYNC, ROUNDS, a_report, config, everything_told, told
 
 
@@ -26,7 +26,9 @@ def test_who_was_refused_has_his_answer(tmp_path: Path) -> None:
     statuses = ("ACCEPTED", "DENIED", "CANCELED", "UNAVAILABLE", "UNAVAILABLE", "INVALID", "UNKNOWN")
     for number, status in enumerate(statuses):
         made.tell(told(number, "stress-0", ASYNC, status))
-    made.take(Source("server", "a", 1), Timing(1, "sol_res", "async", "", 1, 0, "nobody knows more", 9, 9))
+    made.take(
+        LatencySource("server", "a", 1), LatencySample(1, "sol_res", "async", "", 1, 0, "nobody knows more", 9, 9)
+    )
     [load] = figures(config(tmp_path), made, None, [])["loads"]
     assert [load[outcome] for outcome in OUTCOMES] == [1, 1, 1, 3, 2]
     assert (load["satisfied"], load["unsatisfied"], load["requests"]) == (1, 7, 8)

@@ -9,7 +9,7 @@ from es.codec import GENESIS_HASH, Batch, LogEntry, decode_batch, encode_batch
 from es.machine import Accepted, Decision, Event
 from es.replication import events as kernel
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 
 START = kernel.EpochStarted("a", ("a", "b"), "start", silence_ms=0, promote_ms=0)
 
@@ -17,7 +17,7 @@ START = kernel.EpochStarted("a", ("a", "b"), "start", silence_ms=0, promote_ms=0
 class Driver:
     """One machine and its log. `now_us` is the log's clock and moves only when told."""
 
-    def __init__(self, machine: Rooms, now_us: int = 1_000_000) -> None:
+    def __init__(self, machine: RoomsMachine, now_us: int = 1_000_000) -> None:
         self.machine = machine
         self.now_us = now_us
         self.batches: list[Batch] = []
@@ -82,7 +82,7 @@ class Driver:
         return self.accept(transaction_id, other.get("faculty_id", 1))
 
 
-def fold(machine: Rooms, batch: Batch) -> None:
+def fold(machine: RoomsMachine, batch: Batch) -> None:
     """What every node does with a batch."""
     for entry in batch.entries:
         if entry.application == kernel.APPLICATION:
@@ -93,7 +93,7 @@ def fold(machine: Rooms, batch: Batch) -> None:
             machine.evolve(Event(*entry[2:]), batch.first_seq + entry.offset, batch.ts_us)
 
 
-def replays(machine: Rooms, batches: list[Batch]) -> Iterator[Rooms]:
+def replays(machine: RoomsMachine, batches: list[Batch]) -> Iterator[RoomsMachine]:
     """A fresh machine after each batch, folded from the bytes alone."""
     other = machine.fresh()
     for batch in batches:

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Answer, CloseTerm, RaiseAlert, Release, Reserve
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 CATALOG = Catalog.of(
@@ -57,9 +57,9 @@ STEPS = st.lists(
 """Commands, and steps of time: ("advance", µs) and ("extend", µs)."""
 
 
-def machine() -> Rooms:
-    bounds = Bounds(open_terms_max=3, transactions_per_term_max=14, holds_max=8)
-    return Rooms(CATALOG, hold_ms=HOLD_MS, bounds=bounds)
+def machine() -> RoomsMachine:
+    bounds = Quotas(open_terms_max=3, transactions_per_term_max=14, holds_max=8)
+    return RoomsMachine(CATALOG, hold_ms=HOLD_MS, bounds=bounds)
 
 
 def play(steps: list[Any]) -> Driver:

@@ -12,9 +12,9 @@ from projections.rooms import commands
 from projections.rooms.catalog import Catalog, Room, default_catalog
 from projections.rooms.checker import check_rooms
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Release, Result, TermResult
-from projections.rooms.fit import Fit
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.fit import Requirements
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.term import Occupancy, RoomSet
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
@@ -24,13 +24,13 @@ SECOND_US = 1_000_000
 
 @pytest.fixture
 def driver() -> Driver:
-    return Driver(Rooms(default_catalog()))
+    return Driver(RoomsMachine(default_catalog()))
 
 
 def small(classrooms: int, labs: int, **limits: int) -> Driver:
     rooms = [Room(f"C{n}", "classroom", "B1", 30) for n in range(classrooms)]
     rooms += [Room(f"L{n}", "lab", "B1", 20) for n in range(labs)]
-    return Driver(Rooms(Catalog.of(rooms), bounds=Bounds(**limits)))
+    return Driver(RoomsMachine(Catalog.of(rooms), bounds=Quotas(**limits)))
 
 
 def free(driver: Driver, term: str = "2025-2") -> tuple[int, int]:
@@ -54,7 +54,7 @@ def test_a01_terms_are_independent(driver: Driver) -> None:
 def test_a01_a_term_keeps_the_catalog_it_opened_with() -> None:
     driver = small(5, 1)
     driver.reserve("t1", 1, 0)
-    driver.machine.settings = Rooms(default_catalog()).settings
+    driver.machine.settings = RoomsMachine(default_catalog()).settings
     driver.reserve("t2", 1, 0)
     driver.reserve("t3", 1, 0, term="2026-1")
     assert free(driver) == (3, 1)
@@ -225,7 +225,7 @@ def test_a10_a_repeated_request_gets_its_proposal_then_its_result(driver: Driver
 def test_a10_a_result_is_repeated_in_whatever_term_it_was_given() -> None:
     driver = small(9, 2)
     driver.allocate("t1", 1, 0)
-    driver.machine.settings = Rooms(default_catalog()).settings
+    driver.machine.settings = RoomsMachine(default_catalog()).settings
     result = driver.allocate("t2", 1, 0, term="2026-1")
     assert result.classrooms == ("B01-C01",)
     assert driver.reserve("t2", 1, 0, term="2026-1") == result == driver.accept("t2")
@@ -543,7 +543,7 @@ def test_a21_faculties_and_programs_are_registered_once(driver: Driver) -> None:
 
 
 def test_a21_another_name_than_last_time_is_written_down_before_the_decision() -> None:
-    driver = Driver(Rooms(default_catalog(), bounds=Bounds(programs_max=3)))
+    driver = Driver(RoomsMachine(default_catalog(), bounds=Quotas(programs_max=3)))
     names = ["Sistemas", "Física", "Física", "Química", "Sistemas", "Sistemas", "Física", "Sistemas "]
     for number, name in enumerate(names):
         driver.reserve(f"t{number}", 900 if name == "Química" else 1, 0, program=name)
@@ -575,11 +575,11 @@ def _event(entry: LogEntry) -> Event:
     return Event(*entry[2:])
 
 
-FIT = Fit(40, ("accesible",), ("B",))
+FIT = Requirements(40, ("accesible",), ("B",))
 
 
 def fitting() -> Driver:
-    return Driver(Rooms(LABELLED))
+    return Driver(RoomsMachine(LABELLED))
 
 
 def test_a07_rooms_fit_what_was_asked_of_them() -> None:
@@ -598,14 +598,14 @@ def test_a07_rooms_fit_what_was_asked_of_them() -> None:
 
 def test_a07_what_no_room_could_ever_be_is_refused_and_nothing_written() -> None:
     driver = fitting()
-    refused = driver.reserve("t1", 1, 0, fit=Fit(300))
+    refused = driver.reserve("t1", 1, 0, fit=Requirements(300))
     assert (refused.status, refused.code) == ("INVALID", "NO_SUCH_ROOM")
     assert not driver.batches
 
 
 def test_a07_a_joined_room_takes_its_parts() -> None:
     driver = fitting()
-    assert driver.allocate("t1", 1, 0, fit=Fit(70)).classrooms == ("A1+A2",)
+    assert driver.allocate("t1", 1, 0, fit=Requirements(70)).classrooms == ("A1+A2",)
     assert driver.machine.inventory.terms["2025-2"].classrooms() == Occupancy(2, 0, 2, 0)
     assert driver.reserve("t2", 3, 0).status == "DENIED"
     driver.do(Release("t1", 1, "operator:ana", "roof"))

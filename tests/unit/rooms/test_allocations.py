@@ -8,22 +8,22 @@ import pytest
 from hypothesis import given, settings
 
 from projections.rooms.allocation_history import AllocationHistory
-from projections.rooms.allocations import CLOSED, CONFIRMED, RELEASED, Allocations
+from projections.rooms.allocations import CLOSED, CONFIRMED, RELEASED, AllocationsFromExport
 from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.export import Exporter
-from projections.rooms.machine import Rooms
+from projections.rooms.export import EventExporter
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
 
 
 def folded(driver: Driver) -> AllocationHistory:
-    return AllocationHistory(Chronicle.of(driver.batches))
+    return AllocationHistory(RequestHistory.of(driver.batches))
 
 
-def exported(driver: Driver) -> Allocations:
-    exporter, allocations = Exporter(), Allocations()
+def exported(driver: Driver) -> AllocationsFromExport:
+    exporter, allocations = EventExporter(), AllocationsFromExport()
     for batch in driver.batches:
         for event in exporter.feed(batch):
             allocations.take(event)
@@ -53,7 +53,7 @@ def test_allocations_are_those_of_the_state(steps: list[Any]) -> None:
 
 @pytest.fixture
 def driver() -> Driver:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     return driver
 

@@ -7,19 +7,19 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from projections.rooms.campus import CLOSED, FREE, HELD, TAKEN, Campus, RoomState, Tenure
+from projections.rooms.campus import CLOSED, FREE, HELD, TAKEN, RoomAssignment, RoomState, RoomStatusQuery
 from projections.rooms.catalog import CLASSROOM, LAB
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.term import Term
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
 
 
-def told(driver: Driver) -> Chronicle:
+def told(driver: Driver) -> RequestHistory:
     """All that a driver has lived through."""
-    return Chronicle.of(driver.batches)
+    return RequestHistory.of(driver.batches)
 
 
 def state_in(term: Term | None, position: int) -> str:
@@ -34,7 +34,7 @@ def state_in(term: Term | None, position: int) -> str:
 @given(STEPS)
 def test_rooms_after_any_event_are_those_of_a_replay(steps: list[Any]) -> None:
     driver = play(steps)
-    campus = Campus(told(driver))
+    campus = RoomStatusQuery(told(driver))
     opened = {term.name: term.opened_seq for term in campus.terms()}
     for batch, replayed in zip(driver.batches, replays(driver.machine, driver.batches), strict=True):
         inventory = replayed.inventory
@@ -53,7 +53,7 @@ def test_rooms_after_any_event_are_those_of_a_replay(steps: list[Any]) -> None:
 
 @pytest.fixture
 def driver() -> Driver:
-    driver = Driver(Rooms(CATALOG, hold_ms=HOLD_MS))
+    driver = Driver(RoomsMachine(CATALOG, hold_ms=HOLD_MS))
     driver.begin_epoch()
     return driver
 
@@ -66,16 +66,16 @@ def test_a_room_that_was_given_back_and_granted_anew_has_both_programs_in_order(
         batch.first_seq + entry.offset
         for batch in driver.batches for entry in batch.entries if entry.type == "Reserved"
     )  # fmt: skip
-    campus = Campus(told(driver))
-    assert campus.history("B1-c0") == [Tenure("2025-2", first, False), Tenure("2025-2", second, False)]
-    assert campus.history("B2-c0") == [Tenure("2025-2", first, True)]  # for the fifth lab
+    campus = RoomStatusQuery(told(driver))
+    assert campus.history("B1-c0") == [RoomAssignment("2025-2", first, False), RoomAssignment("2025-2", second, False)]
+    assert campus.history("B2-c0") == [RoomAssignment("2025-2", first, True)]  # for the fifth lab
     assert campus.history("nowhere") == []
     assert campus.rooms("2025-2")[0] == RoomState(CATALOG.rooms[0], TAKEN, second)
     assert campus.rooms("2025-2", second)[0].state == HELD
     driver.do(CloseTerm("2025-2", "operator:eva"))
-    assert {one.state for one in Campus(told(driver)).rooms("2025-2")} == {CLOSED}
+    assert {one.state for one in RoomStatusQuery(told(driver)).rooms("2025-2")} == {CLOSED}
 
 
 def test_a_term_that_was_never_opened_is_not_there(driver: Driver) -> None:
     with pytest.raises(KeyError):
-        Campus(told(driver)).rooms("2025-2")
+        RoomStatusQuery(told(driver)).rooms("2025-2")

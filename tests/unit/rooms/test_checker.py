@@ -8,9 +8,16 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from projections.rooms.catalog import default_catalog
-from projections.rooms.checker import VIOLATIONS_MAX, Closing, Ending, Observation, Seen, check_rooms
+from projections.rooms.checker import (
+    VIOLATIONS_MAX,
+    ObservedAllocation,
+    ObservedResult,
+    ObservedTermClose,
+    Seen,
+    check_rooms,
+)
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 Edit = Callable[[list[LogEntry]], list[LogEntry]]
@@ -18,7 +25,7 @@ Edit = Callable[[list[LogEntry]], list[LogEntry]]
 
 @pytest.fixture
 def driver() -> Driver:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 7, 2)
     driver.reserve("t2", 7, 2)
     driver.reject("t2")
@@ -150,14 +157,14 @@ def what_clients_saw(driver: Driver) -> dict[Seen, list[Seen]]:
     driver.reserve("none", 400, 0)
     driver.reserve("held", 3, 0)
     driver.do(CloseTerm("2025-2", "operator:ana"))
-    good = Observation("t1", 1, *receipt(driver, "Confirmed"), ids[:7], ids[38:40], (), 1)
-    released = Ending("t4", 1, *receipt(driver, "Released"), "CANCELED", "RELEASED", 1)
+    good = ObservedAllocation("t1", 1, *receipt(driver, "Confirmed"), ids[:7], ids[38:40], (), 1)
+    released = ObservedResult("t4", 1, *receipt(driver, "Released"), "CANCELED", "RELEASED", 1)
     others = [
-        Ending("t2", 1, *receipt(driver, "Rejected"), "CANCELED", "REJECTED", 1),
-        Ending("t3", 1, *receipt(driver, "Expired"), "CANCELED", "ACK_TIMEOUT", 1),
-        Ending("none", 1, *receipt(driver, "Denied"), "DENIED", "NOT_ENOUGH_ROOMS", 1),
+        ObservedResult("t2", 1, *receipt(driver, "Rejected"), "CANCELED", "REJECTED", 1),
+        ObservedResult("t3", 1, *receipt(driver, "Expired"), "CANCELED", "ACK_TIMEOUT", 1),
+        ObservedResult("none", 1, *receipt(driver, "Denied"), "DENIED", "NOT_ENOUGH_ROOMS", 1),
     ]
-    closed = Closing("2025-2", *receipt(driver, "TermClosed"), 7, 2, 1, 1)
+    closed = ObservedTermClose("2025-2", *receipt(driver, "TermClosed"), 7, 2, 1, 1)
     every: dict[Seen, list[Seen]] = {
         good: [good._replace(classrooms=ids[1:8]), good._replace(labs=()), good._replace(mobile=ids[:1])],
         closed: [closed._replace(classrooms=8), closed._replace(labs=0), closed._replace(holds=0),
@@ -168,7 +175,7 @@ def what_clients_saw(driver: Driver) -> dict[Seen, list[Seen]]:
         every[one] += [one._replace(status=other.status, code=other.code) for other in others if other != one]
     for seen, bad in every.items():
         bad += [seen._replace(seq=1), seen._replace(seq=999), seen._replace(hash="00"), seen._replace(epoch=2)]
-        if not isinstance(seen, Closing):
+        if not isinstance(seen, ObservedTermClose):
             bad += [seen._replace(faculty_id=2), seen._replace(transaction_id="t9")]
     return every
 

@@ -6,9 +6,9 @@ import pytest
 
 from projections.rooms.catalog import Catalog, Room, default_catalog
 from projections.rooms.checker import check_rooms
-from projections.rooms.commands import Change, CloseTerm, Correct, Done, Release, Result
-from projections.rooms.fit import Fit
-from projections.rooms.machine import Rooms
+from projections.rooms.commands import Change, CloseTerm, Correct, Release, Result, TermChangeResult
+from projections.rooms.fit import Requirements
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import LABELLED
 
@@ -19,7 +19,7 @@ ANA = "operator:ana"
 @pytest.fixture
 def driver() -> Driver:
     """t1 has A1 and A2, t2 has B1 and the lab, and A3 is free."""
-    driver = Driver(Rooms(LABELLED))
+    driver = Driver(RoomsMachine(LABELLED))
     driver.begin_epoch()
     driver.allocate("t1", 2, 0, program="Medicina")
     driver.allocate("t2", 1, 1, faculty_id=2, program="Física")
@@ -49,7 +49,7 @@ def refused(driver: Driver, command: Correct) -> tuple[str | None, str | None]:
 def test_a_room_moves_and_the_result_stays_what_it_was(driver: Driver) -> None:
     before = driver.accept("t1")
     done = driver.do(correct(("t1", "A1", "A3")))
-    assert done == Done("c1", TERM, (Change(1, "t1", "A1", "A3"),))
+    assert done == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", "A3"),))
     assert driver.accept("t1") == before._replace(now=("A2", "A3"))
     assert driver.do(correct(("t1", "A2", "A1"))) == done, "the id stands for what it did first"
     driver.do(Release("t1", 1, ANA, "roof"))
@@ -65,14 +65,14 @@ def test_two_crossed_changes_are_a_swap(driver: Driver) -> None:
 
 def test_one_room_is_given_back_and_the_others_stay(driver: Driver) -> None:
     own = correct(("t1", "A1", ""))._replace(actor="faculty:1", reason="")
-    assert driver.do(own) == Done("c1", TERM, (Change(1, "t1", "A1", ""),))
+    assert driver.do(own) == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", ""),))
     assert rooms(driver, "t1") == ("A2",)
     assert driver.reserve("t3", 1, 0).classrooms == ("A1",)
 
 
 def test_the_server_picks_a_room_with_as_many_seats_or_with_what_was_asked_for(driver: Driver) -> None:
     assert driver.do(correct(("t1", "A1", None))).changes[0].to == "A3"
-    driver.allocate("t3", 1, 0, fit=Fit(0, ("accesible",)))
+    driver.allocate("t3", 1, 0, fit=Requirements(0, ("accesible",)))
     driver.do(correct(("t1", "A3", ""))._replace(transaction_id="c2"))
     change = Change(1, "t3", "A1", None)
     assert driver.do(correct()._replace(transaction_id="c3", changes=(change,))).changes[0].to == "A3"
@@ -91,7 +91,9 @@ def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> N
     driver.do(correct(closes=("A3",)))
     assert driver.reserve("t3", 1, 0).status == "DENIED"
     assert refused(driver, correct(("t1", "A1", "A3"))._replace(transaction_id="c2"))[0] == "NOT_FREE"
-    assert driver.do(correct(closes=("A3",))._replace(transaction_id="c2")) == Done("c2", TERM), "it is closed already"
+    assert driver.do(correct(closes=("A3",))._replace(transaction_id="c2")) == TermChangeResult("c2", TERM), (
+        "it is closed already"
+    )
     driver.do(correct(reopens=("A3",))._replace(transaction_id="c3"))
     assert driver.reserve("t4", 1, 0).classrooms == ("A3",)
     assert check_rooms(driver.batches) == []
@@ -125,9 +127,11 @@ def flooded(dry: int) -> tuple[Driver, Correct]:
     """Twelve rooms that programs have, with so many dry ones that are a little larger, and who moves them."""
     wet = [Room(f"F{number:02}", "classroom", "F", 20 + 5 * number) for number in range(12)]
     others = [Room(f"D{number:02}", "classroom", "D", 22 + 5 * number) for number in range(dry)]
-    driver = Driver(Rooms(Catalog.of([*wet, *others])))
+    driver = Driver(RoomsMachine(Catalog.of([*wet, *others])))
     for number, room in enumerate(wet):
-        driver.allocate(f"t{number}", 1, 0, program_id=number, program=f"P{number}", fit=Fit(room.seats, (), ("F",)))
+        driver.allocate(
+            f"t{number}", 1, 0, program_id=number, program=f"P{number}", fit=Requirements(room.seats, (), ("F",))
+        )
     changes = tuple(Change(1, f"t{number}", room.id, None) for number, room in enumerate(wet))
     return driver, Correct("c1", TERM, ANA, "flood", tuple(room.id for room in wet), (), changes)
 
@@ -158,9 +162,9 @@ def test_a_closed_term_is_corrected_no_more(driver: Driver) -> None:
 
 
 def test_more_changes_than_one_event_can_hold_are_refused() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     names = [f"{number:03d}{'中' * 190}" for number in range(120)]
     changes = [Change(1, name, driver.allocate(name, 1, 0).classrooms[0], "") for name in names]
     code, reason = refused(driver, Correct("c1", TERM, ANA, "flood", changes=tuple(changes)))
     assert (code, reason) == ("BAD_FIELD", "cambios: too many changes for one event; send them in several messages")
-    assert isinstance(driver.do(Correct("c1", TERM, ANA, "flood", changes=tuple(changes[:100]))), Done)
+    assert isinstance(driver.do(Correct("c1", TERM, ANA, "flood", changes=tuple(changes[:100]))), TermChangeResult)

@@ -10,8 +10,8 @@ import pytest
 from es.codec import GENESIS_HASH, LogEntry, encode_batch
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.export import Exporter
-from projections.rooms.machine import Rooms
+from projections.rooms.export import EventExporter
+from projections.rooms.machine import RoomsMachine
 from tests.replay.kept_logs import history
 from tests.unit.rooms.driver import Driver
 
@@ -20,7 +20,7 @@ TRANSACTION = str(uuid.UUID(int=5))
 
 @pytest.fixture
 def lines() -> list[dict[str, object]]:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate(TRANSACTION, 2, 1, faculty_id=3)
     driver.extend(1_000)
     driver.reserve("denied", 900, 0, faculty_id=3)
@@ -31,7 +31,7 @@ def lines() -> list[dict[str, object]]:
     driver.expire()
     driver.do(Release(TRANSACTION, 3, "operator:registrar", "roof"))
     driver.do(CloseTerm("2025-2", "operator:registrar"))
-    exporter = Exporter()
+    exporter = EventExporter()
     return [json.loads(json.dumps(line)) for batch in driver.batches for line in exporter.feed(batch)]
 
 
@@ -85,22 +85,22 @@ def test_every_body_with_a_transaction_names_the_faculty(lines: list[dict[str, o
 
 
 def test_a_batch_left_out_is_noticed() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 1, 0)
     with pytest.raises(AssertionError, match="expected seq 1"):
-        list(Exporter().feed(driver.batches[1]))
+        list(EventExporter().feed(driver.batches[1]))
 
 
 def test_another_applications_events_are_shown_as_they_are() -> None:
     batch = encode_batch(
         1, 1, GENESIS_HASH, 5, [LogEntry(0, "groups", "Joined", 1, "x", "", (1, b"\xff", ("a", None)))]
     )
-    [line] = Exporter().feed(batch)
+    [line] = EventExporter().feed(batch)
     assert line["body"] == [1, "ff", ["a", None]]
 
 
 def test_rows_say_the_same_and_skipped_batches_are_remembered() -> None:
-    every, rows, late = Exporter(), Exporter(), Exporter()
+    every, rows, late = EventExporter(), EventExporter(), EventExporter()
     batches = history().batches
     for batch in batches[: len(batches) // 2]:
         late.skip(batch)

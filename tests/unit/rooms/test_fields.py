@@ -10,9 +10,9 @@ from es.machine import Event
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Proposal
 from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened, event_of
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.limits import TEXT_CHARS_MAX
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 NOT_NAMES = [
@@ -24,7 +24,7 @@ FIELDS = [("transaction_id", "transaction_id"), ("term", "semester"), ("faculty"
 
 @pytest.fixture
 def driver() -> Driver:
-    return Driver(Rooms(default_catalog()))
+    return Driver(RoomsMachine(default_catalog()))
 
 
 @pytest.mark.parametrize("text", NOT_NAMES)
@@ -67,14 +67,14 @@ LONG = "x" * TEXT_CHARS_MAX
 
 def test_a_conflict_in_everything_is_said_in_one_reason(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
-    fit = Fit(30, ("a",), ("b",), (96, 108), "01", 1)
+    fit = Requirements(30, ("a",), ("b",), (96, 108), "01", 1)
     conflict = driver.reserve("t1", 8, 3, program_id=2, term="2026-1", partial=True, fit=fit)
     assert conflict.code == "CONFLICT"
     assert len(conflict.reason) <= TEXT_CHARS_MAX
 
 
 def test_a_refused_term_is_named_and_so_are_those_that_there_are() -> None:
-    driver = Driver(Rooms(default_catalog(), terms=frozenset({"2026-1", "2025-2"})))
+    driver = Driver(RoomsMachine(default_catalog(), terms=frozenset({"2026-1", "2025-2"})))
     assert driver.do(CloseTerm("2025-2", "operator:ana")).reason == "no term (semester) 2025-2 was ever opened"
     driver.reserve("t1", 1, 0)
     assert driver.reserve("t2", 1, 0, term="2025-22").reason == (
@@ -90,13 +90,13 @@ def test_a_refused_term_is_named_and_so_are_those_that_there_are() -> None:
 
 @pytest.mark.parametrize("terms", [{LONG}, {f"{number:0190}" for number in range(3)}, set(map(str, range(1_000)))])
 def test_a_sentence_about_a_term_is_no_longer_than_a_reason(terms: set[str]) -> None:
-    driver = Driver(Rooms(default_catalog(), terms=frozenset(terms)))
+    driver = Driver(RoomsMachine(default_catalog(), terms=frozenset(terms)))
     for term in (LONG[1:], "y" * 60, "2025-1"):
         reason = driver.reserve("t1", 1, 0, term=term).reason
         assert term[:59] in reason
         assert len(reason) <= TEXT_CHARS_MAX
         assert reason.endswith("…"), "there are more than it has room for"
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     for number, term in enumerate(sorted(terms)[:40]):
         driver.reserve(f"t{number}", 1, 0, term=term)
     reason = driver.do(CloseTerm(LONG[1:], "operator:ana")).reason
@@ -108,7 +108,7 @@ def test_a_sentence_about_a_term_is_no_longer_than_a_reason(terms: set[str]) -> 
 def test_an_older_log_with_such_names_folds_and_its_transactions_keep_their_answers(driver: Driver) -> None:
     """What was written before names were looked at goes on: the transaction, its term, its program."""
     first = driver.reserve("t1", 1, 0)
-    older = Driver(Rooms(default_catalog()))
+    older = Driver(RoomsMachine(default_catalog()))
     [adopted] = driver.events("CatalogAdopted")
     reserved = driver.machine.inventory.holds.find(1, "t1")
     assert reserved is not None

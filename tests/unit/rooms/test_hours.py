@@ -10,13 +10,13 @@ from ops.rooms.ask_faculty import lacks_hours
 from ops.rooms.reasons import in_words
 from ops.web.rooms.refusals import in_words as refusal_in_words
 from ops.web.texts import texts_of
-from projections.rooms.campus import SHARED, Campus, Tenant
+from projections.rooms.campus import SHARED, RoomOccupant, RoomStatusQuery
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.checker import check_rooms
-from projections.rooms.commands import Change, CloseTerm, Correct, Done, OpenTerm, Proposal, Release
-from projections.rooms.fit import Fit
+from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import HOURS_RULE, Hours, do_meet, hour_texts, hours_of
-from projections.rooms.machine import Rooms
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.reasons import reason_of
 from projections.rooms.term import Occupancy
 from projections.rooms.timetable import Timetable
@@ -32,10 +32,10 @@ TERM, ANA = "2025-2", "operator:ana"
 @pytest.fixture
 def driver() -> Driver:
     """A1 is shared: t1 has it on Monday, t2 on Tuesday."""
-    driver = Driver(Rooms(Catalog.of([Room("A1", "classroom", "A", 45), Room("A2", "classroom", "A", 60)])))
+    driver = Driver(RoomsMachine(Catalog.of([Room("A1", "classroom", "A", 45), Room("A2", "classroom", "A", 60)])))
     driver.begin_epoch()
-    driver.allocate("t1", 1, 0, program="Física", fit=Fit(45, hours=MONDAY, group="01"))
-    driver.allocate("t2", 1, 0, program="Física", fit=Fit(45, hours=TUESDAY, group="02"))
+    driver.allocate("t1", 1, 0, program="Física", fit=Requirements(45, hours=MONDAY, group="01"))
+    driver.allocate("t2", 1, 0, program="Física", fit=Requirements(45, hours=TUESDAY, group="02"))
     return driver
 
 
@@ -65,8 +65,12 @@ def test_what_are_no_hours_is_refused(texts: list[str]) -> None:
 
 
 def test_an_answer_without_hours_is_noticed() -> None:
-    assert lacks_hours(Fit(45, hours=MONDAY), Fit(45)) and lacks_hours(Fit(hours=MONDAY), None)
-    assert not lacks_hours(Fit(hours=MONDAY), Fit(hours=MONDAY)) and not lacks_hours(Fit(45), None)
+    assert lacks_hours(Requirements(45, hours=MONDAY), Requirements(45)) and lacks_hours(
+        Requirements(hours=MONDAY), None
+    )
+    assert not lacks_hours(Requirements(hours=MONDAY), Requirements(hours=MONDAY)) and not lacks_hours(
+        Requirements(45), None
+    )
 
 
 def test_a_room_is_free_again_at_the_minute_at_which_a_meeting_ends() -> None:
@@ -77,11 +81,11 @@ def test_a_room_is_free_again_at_the_minute_at_which_a_meeting_ends() -> None:
 
 def test_a14_a_room_is_shared_by_the_hour(driver: Driver) -> None:
     assert rooms_of(driver, "t1") == rooms_of(driver, "t2") == ("A1",)
-    assert driver.allocate("t3", 1, 0, fit=Fit(45, hours=LATER)).classrooms == ("A1",)
-    assert driver.allocate("t4", 1, 0, fit=Fit(45, hours=MONDAY)).classrooms == ("A2",)
+    assert driver.allocate("t3", 1, 0, fit=Requirements(45, hours=LATER)).classrooms == ("A1",)
+    assert driver.allocate("t4", 1, 0, fit=Requirements(45, hours=MONDAY)).classrooms == ("A2",)
     term = driver.machine.inventory.terms[TERM]
     assert term.classrooms() == Occupancy(0, 0, 0, 0, 0, shared=2)
-    denied = driver.reserve("t5", 1, 0, fit=Fit(45, hours=MONDAY))
+    denied = driver.reserve("t5", 1, 0, fit=Requirements(45, hours=MONDAY))
     assert denied.reason == "not enough rooms with 45 seats are free at MO 08:00-09:50"
     assert driver.reserve("t6", 1, 0).reason == "not enough rooms are free"
     assert check_rooms(driver.batches) == []
@@ -89,7 +93,7 @@ def test_a14_a_room_is_shared_by_the_hour(driver: Driver) -> None:
 
 def test_a_release_frees_a_shared_room_at_the_hours_of_who_had_it(driver: Driver) -> None:
     driver.do(Release("t1", 1, ANA, "canceled"))
-    assert driver.allocate("t3", 1, 0, fit=Fit(45, hours=MONDAY)).classrooms == ("A1",)
+    assert driver.allocate("t3", 1, 0, fit=Requirements(45, hours=MONDAY)).classrooms == ("A1",)
     for transaction_id in ("t2", "t3"):
         driver.do(Release(transaction_id, 1, ANA, "canceled"))
     assert driver.allocate("t4", 2, 0).classrooms == ("A1", "A2"), "it is free at all hours"
@@ -97,26 +101,30 @@ def test_a_release_frees_a_shared_room_at_the_hours_of_who_had_it(driver: Driver
 
 
 def test_a_repetition_says_the_same_hours_and_group(driver: Driver) -> None:
-    assert driver.reserve("t1", 1, 0, program="Física", fit=Fit(45, hours=MONDAY, group="01")).status == "ACCEPTED"
-    conflict = driver.reserve("t1", 1, 0, program="Física", fit=Fit(45, hours=TUESDAY, group="02"))
+    assert (
+        driver.reserve("t1", 1, 0, program="Física", fit=Requirements(45, hours=MONDAY, group="01")).status
+        == "ACCEPTED"
+    )
+    conflict = driver.reserve("t1", 1, 0, program="Física", fit=Requirements(45, hours=TUESDAY, group="02"))
     assert conflict.reason == "this id was already used with different values for hours (horario), group (grupo)"
 
 
 @pytest.mark.parametrize(
     ("fit", "words"),
     [
-        (Fit(hours=(118, 96)), f"hours (horario) {HOURS_RULE}"), (Fit(hours=(280, 290)), "hours (horario) must"),
-        (Fit(hours=(2016, 2017)), "hours (horario) must"), (Fit(group=" 02"), "group (grupo) must"),
+        (Requirements(hours=(118, 96)), f"hours (horario) {HOURS_RULE}"),
+        (Requirements(hours=(280, 290)), "hours (horario) must"),
+        (Requirements(hours=(2016, 2017)), "hours (horario) must"), (Requirements(group=" 02"), "group (grupo) must"),
     ],
 )  # fmt: skip
-def test_a20_what_no_event_can_hold_is_refused(driver: Driver, fit: Fit, words: str) -> None:
+def test_a20_what_no_event_can_hold_is_refused(driver: Driver, fit: Requirements, words: str) -> None:
     refused = driver.reserve("t3", 1, 0, fit=fit)
     assert (refused.status, refused.code) == ("INVALID", "BAD_FIELD")
     assert refused.reason.startswith(words)
 
 
 def test_each_event_has_the_lowest_version_that_can_hold_it(driver: Driver) -> None:
-    driver.reserve("t3", 1, 0, fit=Fit(60))
+    driver.reserve("t3", 1, 0, fit=Requirements(60))
     driver.reserve("t4", 2, 0)
     assert [entry.version for entry in driver.events("Reserved", "Denied")] == [3, 3, 2, 1]
 
@@ -126,30 +134,30 @@ def move(*changes: tuple[str, str, str | None], **other: Any) -> Correct:
 
 
 def test_who_moves_keeps_its_hours(driver: Driver) -> None:
-    assert driver.do(move(("t1", "A1", "A2"))) == Done("c1", TERM, (Change(1, "t1", "A1", "A2"),))
+    assert driver.do(move(("t1", "A1", "A2"))) == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", "A2"),))
     assert (rooms_of(driver, "t1"), rooms_of(driver, "t2")) == (("A2",), ("A1",))
-    assert driver.reserve("t3", 1, 0, fit=Fit(45, hours=MONDAY)).classrooms == ("A1",)
-    assert driver.reserve("t4", 1, 0, fit=Fit(45, hours=TUESDAY)).classrooms == ("A2",)
+    assert driver.reserve("t3", 1, 0, fit=Requirements(45, hours=MONDAY)).classrooms == ("A1",)
+    assert driver.reserve("t4", 1, 0, fit=Requirements(45, hours=TUESDAY)).classrooms == ("A2",)
     assert check_rooms(driver.batches) == []
 
 
 def test_a_shared_room_is_closed_if_all_who_have_it_move(driver: Driver) -> None:
-    driver.allocate("t3", 1, 0, program_id=2, program="Arte", fit=Fit(60, hours=TUESDAY))
+    driver.allocate("t3", 1, 0, program_id=2, program="Arte", fit=Requirements(60, hours=TUESDAY))
     assert driver.do(move(("t1", "A1", None), closes=("A1",))).reason == "room A1 is not free: it belongs to Física"
     nowhere = driver.do(move(("t1", "A1", None), ("t2", "A1", None), closes=("A1",)))
     assert nowhere.reason == (
         "no other room with 45 seats is free at TU 10:00-12:00 for Física instead of A1"
     )  # fmt: skip
     driver.do(Release("t3", 1, ANA, "canceled"))
-    assert isinstance(driver.do(move(("t1", "A1", None), ("t2", "A1", None), closes=("A1",))), Done)
+    assert isinstance(driver.do(move(("t1", "A1", None), ("t2", "A1", None), closes=("A1",))), TermChangeResult)
     assert rooms_of(driver, "t1") == rooms_of(driver, "t2") == ("A2",)
     assert check_rooms(driver.batches) == []
 
 
 def test_a_room_is_not_given_twice_at_the_same_hours(driver: Driver) -> None:
-    driver.allocate("t3", 1, 0, program_id=2, program="Arte", fit=Fit(60, hours=MONDAY))
+    driver.allocate("t3", 1, 0, program_id=2, program="Arte", fit=Requirements(60, hours=MONDAY))
     assert driver.do(move(("t1", "A1", "A2"))).reason == "room A2 is not free: it belongs to Arte"
-    assert isinstance(driver.do(move(("t1", "A1", "A2"), ("t3", "A2", "A1"))), Done)
+    assert isinstance(driver.do(move(("t1", "A1", "A2"), ("t3", "A2", "A1"))), TermChangeResult)
     assert (rooms_of(driver, "t1"), rooms_of(driver, "t3")) == (("A2",), ("A1",))
 
 
@@ -160,7 +168,7 @@ def test_a_closed_term_counts_a_shared_room_for_each_that_had_it(driver: Driver)
 
 def test_a_program_that_needs_rooms_all_week_is_told_how_many_were_free_at_some_hours(driver: Driver) -> None:
     driver.reserve("t3", 2, 0)
-    driver.reserve("t4", 1, 0, fit=Fit(45, hours=MONDAY))
+    driver.reserve("t4", 1, 0, fit=Requirements(45, hours=MONDAY))
     past = told(driver)
     first, _, denied, served = past.decided
     why = in_words(reason_of(past, denied), "en")
@@ -173,8 +181,8 @@ def test_a_program_that_needs_rooms_all_week_is_told_how_many_were_free_at_some_
 
 def test_a_denial_by_the_hour_names_the_rooms_that_would_do_and_who_had_them_then(driver: Driver) -> None:
     wide = hours_of(["MO 09:00-11:00", "TU 09:00-10:00"])
-    driver.allocate("t3", 1, 0, program_id=2, program="<Arte>", fit=Fit(60, hours=wide))
-    driver.reserve("t4", 1, 0, program_id=3, program="Medicina", fit=Fit(45, hours=wide, group="07"))
+    driver.allocate("t3", 1, 0, program_id=2, program="<Arte>", fit=Requirements(60, hours=wide))
+    driver.reserve("t4", 1, 0, program_id=3, program="Medicina", fit=Requirements(45, hours=wide, group="07"))
     driver.do(Release("t1", 1, ANA, "canceled"))
     past = told(driver)
     first, _, third, denied = past.decided
@@ -193,13 +201,13 @@ def test_a_denial_by_the_hour_names_the_rooms_that_would_do_and_who_had_them_the
 
 def test_a_denial_names_five_rooms_and_counts_the_others() -> None:
     rooms = [Room("A0", "classroom", "A", 20), *(Room(f"A{number}", "classroom", "A", 40) for number in range(1, 9))]
-    driver = Driver(Rooms(Catalog.of(rooms)))
+    driver = Driver(RoomsMachine(Catalog.of(rooms)))
     driver.begin_epoch()
     closed = Correct("c1", TERM, ANA, "flood", closes=("A1",))
-    driver.allocate("t1", 1, 0, program="Física", fit=Fit(20))
-    assert isinstance(driver.do(closed), Done)
+    driver.allocate("t1", 1, 0, program="Física", fit=Requirements(20))
+    assert isinstance(driver.do(closed), TermChangeResult)
     driver.allocate("t2", 7, 0, program="Física")
-    driver.reserve("t3", 1, 0, program="Física", fit=Fit(30, hours=MONDAY))
+    driver.reserve("t3", 1, 0, program="Física", fit=Requirements(30, hours=MONDAY))
     past = told(driver)
     assert in_words(reason_of(past, past.decided[-1]), "en").endswith(
         "These rooms would have done: A1, which was closed; A2, A3, A4 and A5, which Física had all week; and 3 more."
@@ -208,9 +216,9 @@ def test_a_denial_names_five_rooms_and_counts_the_others() -> None:
 
 def test_pages_show_who_has_a_room_at_which_hours(driver: Driver) -> None:
     past = told(driver)
-    campus = Campus(past)
+    campus = RoomStatusQuery(past)
     first, second = past.decided
-    assert campus.tenants(TERM) == {"A1": [Tenant(MONDAY, first, False), Tenant(TUESDAY, second, False)]}
+    assert campus.tenants(TERM) == {"A1": [RoomOccupant(MONDAY, first, False), RoomOccupant(TUESDAY, second, False)]}
     assert [one.state for one in campus.rooms(TERM)] == [SHARED, "free"]
     assert [one.request for one in campus.rooms(TERM, hours=TUESDAY)] == [second, None]
     assert [one.state for one in campus.rooms(TERM, hours=LATER)] == ["free", "free"]
@@ -219,8 +227,8 @@ def test_pages_show_who_has_a_room_at_which_hours(driver: Driver) -> None:
 FIRST, SECOND = weeks_of(["1-7"]), weeks_of(["8-15"])
 
 
-def in_some(weeks: int, hours: Hours = MONDAY, **other: Any) -> Fit:
-    return Fit(60, hours=hours, weeks=weeks, **other)
+def in_some(weeks: int, hours: Hours = MONDAY, **other: Any) -> Requirements:
+    return Requirements(60, hours=hours, weeks=weeks, **other)
 
 
 def test_weeks_are_told_as_they_were_read() -> None:
@@ -257,7 +265,7 @@ def test_who_moves_keeps_its_weeks(driver: Driver) -> None:
     driver.allocate("w1", 1, 0, program_id=2, program="Arte", fit=in_some(SECOND, wishes=("A3",)))
     driver.allocate("w2", 1, 0, program_id=2, program="Arte", fit=in_some(FIRST, wishes=("A3",)))
     assert driver.do(move(("w0", "A2", "A3"))).reason == "room A3 is not free: it belongs to Arte"
-    assert isinstance(driver.do(move(("w1", "A3", "A2"))), Done)
+    assert isinstance(driver.do(move(("w1", "A3", "A2"))), TermChangeResult)
     assert driver.reserve("w3", 1, 0, fit=in_some(SECOND)).classrooms == ("A3",)
     nowhere = driver.do(move(("w2", "A3", None))._replace(transaction_id="c2")).reason
     assert nowhere == "no other room with 60 seats is free at MO 08:00-09:50 in weeks 1-7 for Arte instead of A3"
@@ -281,5 +289,5 @@ def test_weeks_are_in_the_story_and_in_answers(driver: Driver) -> None:
     assert conflict.reason == "this id was already used with different values for weeks (semanas)"
     past = told(driver)
     assert "in weeks 1–7 on Monday 8:00–9:50" in in_words(reason_of(past, past.decided[-1]), "en")
-    refused = driver.reserve("w1", 1, 0, fit=Fit(45, weeks=FIRST))
+    refused = driver.reserve("w1", 1, 0, fit=Requirements(45, weeks=FIRST))
     assert refused.reason == f"weeks (semanas) {WEEKS_RULE}"

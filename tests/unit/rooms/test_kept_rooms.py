@@ -5,21 +5,21 @@ from __future__ import annotations
 import pytest
 
 from projections.rooms import events
-from projections.rooms.catalog import Catalog, Faculty, Room
+from projections.rooms.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.checker import check_rooms
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.commands import Change, Correct, Done, OpenTerm, Proposal, Result
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.commands import Change, Correct, OpenTerm, Proposal, Result, TermChangeResult
 from projections.rooms.events import event_of
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import NAME, Rooms
+from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.reasons import reason_of
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import LABELLED
 
 TERM = "2025-2"
 ANA = "operator:ana"
-ARTS, LAW = Faculty(1, "Artes"), Faculty(2, "Derecho")
+ARTS, LAW = OwningFaculty(1, "Artes"), OwningFaculty(2, "Derecho")
 KEPT = {"A2": (ARTS,), "B1": (ARTS, LAW), "B2": (ARTS,), "A1+A2": (ARTS,)}
 ROOMS = tuple(room._replace(kept_for=KEPT.get(room.id, ())) for room in LABELLED.rooms)
 
@@ -27,13 +27,13 @@ ROOMS = tuple(room._replace(kept_for=KEPT.get(room.id, ())) for room in LABELLED
 @pytest.fixture
 def driver() -> Driver:
     """A1 and A3 are for all, A2 and the lab for Artes, B1 for Artes and Derecho."""
-    driver = Driver(Rooms(LABELLED))
+    driver = Driver(RoomsMachine(LABELLED))
     driver.begin_epoch()
-    assert driver.do(OpenTerm("o1", TERM, ROOMS, ANA)) == Done("o1", TERM)
+    assert driver.do(OpenTerm("o1", TERM, ROOMS, ANA)) == TermChangeResult("o1", TERM)
     return driver
 
 
-def given(driver: Driver, faculty_id: int, classrooms: int, labs: int, fit: Fit | None = None) -> str:
+def given(driver: Driver, faculty_id: int, classrooms: int, labs: int, fit: Requirements | None = None) -> str:
     """The rooms that a faculty is offered, or why it gets none."""
     number = f"t{len(driver.batches)}"
     answer = driver.reserve(number, classrooms, labs, faculty_id=faculty_id, partial=False, fit=fit)
@@ -44,8 +44,8 @@ def given(driver: Driver, faculty_id: int, classrooms: int, labs: int, fit: Fit 
     return " ".join((*answer.classrooms, *answer.labs, *(f"({room})" for room in answer.mobile)))
 
 
-@pytest.mark.parametrize("fit", [None, Fit(group="01"), Fit(hours=hours_of(["MO 08:00-09:50"]))])
-def test_a_room_is_only_given_to_the_faculties_that_it_is_kept_for(driver: Driver, fit: Fit | None) -> None:
+@pytest.mark.parametrize("fit", [None, Requirements(group="01"), Requirements(hours=hours_of(["MO 08:00-09:50"]))])
+def test_a_room_is_only_given_to_the_faculties_that_it_is_kept_for(driver: Driver, fit: Requirements | None) -> None:
     assert given(driver, 1, 4, 1, fit) == "A1 A2 A3 B1 B2"
     assert given(driver, 2, 3, 0, fit) == "A1 A3 B1"
     assert given(driver, 3, 1, 1, fit) == "A1 (A3)", "a classroom serves as a lab"
@@ -54,13 +54,19 @@ def test_a_room_is_only_given_to_the_faculties_that_it_is_kept_for(driver: Drive
 
 
 def test_a_joined_room_is_kept_as_its_parts_are(driver: Driver) -> None:
-    assert given(driver, 1, 1, 0, Fit(70)) == "A1+A2"
-    assert given(driver, 2, 1, 0, Fit(70)) == "not enough rooms with 70 seats are free, besides those kept for Artes"
+    assert given(driver, 1, 1, 0, Requirements(70)) == "A1+A2"
+    assert (
+        given(driver, 2, 1, 0, Requirements(70))
+        == "not enough rooms with 70 seats are free, besides those kept for Artes"
+    )
 
 
 def test_a_denial_names_for_whom_rooms_are_kept_that_would_do(driver: Driver) -> None:
     assert given(driver, 3, 3, 0) == "not enough rooms are free, besides those kept for Artes, Derecho"
-    assert given(driver, 3, 2, 0, Fit(60)) == "not enough rooms with 60 seats are free, besides those kept for Artes"
+    assert (
+        given(driver, 3, 2, 0, Requirements(60))
+        == "not enough rooms with 60 seats are free, besides those kept for Artes"
+    )
     assert given(driver, 1, 5, 0) == "not enough rooms are free", "the lab is no classroom"
     denied = driver.reserve("again", 3, 0, faculty_id=3)
     assert driver.reserve("again", 3, 0, faculty_id=3) == driver.accept("again", 3) == denied
@@ -68,7 +74,7 @@ def test_a_denial_names_for_whom_rooms_are_kept_that_would_do(driver: Driver) ->
 
 def test_why_it_was_denied_counts_the_rooms_that_are_kept(driver: Driver) -> None:
     given(driver, 2, 3, 1)
-    past = Chronicle.of(driver.batches)
+    past = RequestHistory.of(driver.batches)
     reason = reason_of(past, next(past.decided[row] for row in range(len(past.decided))))
     assert (reason.free_classrooms, reason.free_labs, reason.missing) == (3, 0, 1)
     assert (reason.kept, reason.kept_for) == (2, ("Artes",))
@@ -87,7 +93,7 @@ def test_an_operator_may_give_it_to_any_program_but_has_to_name_it(driver: Drive
 def test_who_has_a_room_keeps_it_when_a_new_list_keeps_it_for_others(driver: Driver) -> None:
     driver.allocate("t1", 2, 0, faculty_id=3)
     kept = tuple(room._replace(kept_for=(LAW,)) for room in ROOMS)
-    assert driver.do(OpenTerm("o2", TERM, kept, ANA)) == Done("o2", TERM)
+    assert driver.do(OpenTerm("o2", TERM, kept, ANA)) == TermChangeResult("o2", TERM)
     assert driver.accept("t1", 3).classrooms == ("A1", "A3")
     assert given(driver, 1, 1, 0) == "not enough rooms are free, besides those kept for Derecho"
     *_, last = replays(driver.machine, driver.batches)

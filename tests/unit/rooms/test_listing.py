@@ -11,17 +11,17 @@ from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, ReadResult
 from es.replication.history import BrokenRule
 from projections.rooms.allocation_history import AllocationHistory
-from projections.rooms.campus import Campus, Tenure
+from projections.rooms.campus import RoomAssignment, RoomStatusQuery
 from projections.rooms.catalog import Catalog, default_catalog
 from projections.rooms.catalog_rows import Room
-from projections.rooms.checker import Observation, check_rooms
-from projections.rooms.chronicle import Chronicle
-from projections.rooms.commands import CloseTerm, Done, OpenTerm, Proposal, Release, Result
-from projections.rooms.fit import Fit
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.checker import ObservedAllocation, check_rooms
+from projections.rooms.chronicle import RequestHistory
+from projections.rooms.commands import CloseTerm, OpenTerm, Proposal, Release, Result, TermChangeResult
+from projections.rooms.fit import Requirements
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.renames import perhaps_renamed
-from projections.rooms.requests import Requests
+from projections.rooms.requests import RequestQuery
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 
@@ -32,7 +32,7 @@ OPEN = OpenTerm("o1", TERM, LABELLED.rooms, ANA)
 
 @pytest.fixture
 def driver() -> Driver:
-    return Driver(Rooms(default_catalog(), terms=frozenset({"2026-1"})))
+    return Driver(RoomsMachine(default_catalog(), terms=frozenset({"2026-1"})))
 
 
 def without(*rooms: str) -> tuple[Room, ...]:
@@ -40,7 +40,7 @@ def without(*rooms: str) -> tuple[Room, ...]:
 
 
 def test_a_term_opens_with_the_list_whatever_is_configured(driver: Driver) -> None:
-    assert driver.do(OPEN) == Done("o1", TERM)
+    assert driver.do(OPEN) == TermChangeResult("o1", TERM)
     assert driver.machine.inventory.terms[TERM].catalog.rooms == LABELLED.rooms
     proposal = driver.reserve("t1", 4, 1)
     assert isinstance(proposal, Proposal)
@@ -51,7 +51,7 @@ def test_the_same_again_gets_the_first_answer_and_another_list_is_refused(driver
     driver.do(OPEN)
     written = len(driver.batches)
     assert driver.decide(OPEN).seq == driver.batches[0].last_seq  # type: ignore[union-attr]
-    assert driver.do(OPEN._replace(transaction_id="o2")) == Done("o2", TERM), "nothing had to change"
+    assert driver.do(OPEN._replace(transaction_id="o2")) == TermChangeResult("o2", TERM), "nothing had to change"
     assert driver.do(OPEN._replace(rooms=without("B1"))).code == "CONFLICT"
     assert len(driver.batches) == written
 
@@ -64,9 +64,9 @@ def test_a_taken_room_must_stay_as_it_is(driver: Driver) -> None:
     assert (refused.status, refused.code) == ("INVALID", "NOT_FREE")
     assert refused.reason == "room A1 must stay as it is in the list: it belongs to Medicina"
     driver.do(Release("t1", 1, ANA, "roof"))
-    assert driver.do(OpenTerm("o2", TERM, without("A1", "A1+A2"), ANA)) == Done("o2", TERM)
+    assert driver.do(OpenTerm("o2", TERM, without("A1", "A1+A2"), ANA)) == TermChangeResult("o2", TERM)
     assert driver.reserve("t2", 1, 0).classrooms == ("A2",)
-    assert driver.do(OpenTerm("o3", TERM, LABELLED.rooms, ANA)) == Done("o3", TERM), "and back again"
+    assert driver.do(OpenTerm("o3", TERM, LABELLED.rooms, ANA)) == TermChangeResult("o3", TERM), "and back again"
 
 
 def classrooms(*rooms: str) -> tuple[Room, ...]:
@@ -79,11 +79,11 @@ NORTH = classrooms("North/101", "North/102")
 
 def has_now(driver: Driver, transaction_id: str) -> Sequence[str]:
     """What everybody who reads the log says that a transaction of Sistemas has."""
-    past = Chronicle.of(driver.batches)
+    past = RequestHistory.of(driver.batches)
     assert check_rooms(driver.batches) == []
-    [story] = Requests(past).with_id(transaction_id)
+    [story] = RequestQuery(past).with_id(transaction_id)
     for room in story.rooms:
-        assert Tenure(TERM, story.number, mobile=False) in Campus(past).history(room)
+        assert RoomAssignment(TERM, story.number, mobile=False) in RoomStatusQuery(past).history(room)
     [allocation] = [one for one in AllocationHistory(past).all() if one.transaction_id == transaction_id]
     assert allocation.classrooms == list(story.rooms)
     return story.rooms
@@ -95,12 +95,12 @@ def test_a_room_keeps_its_program_when_its_number_gets_the_building_before_it(dr
     driver.allocate("t1", 1, 0)
     driver.reserve("t2", 1, 0)
     both = classrooms("North/North 101", "North/North 102", "South/South 101")
-    assert driver.do(OpenTerm("o2", TERM, both, ANA)) == Done("o2", TERM)
+    assert driver.do(OpenTerm("o2", TERM, both, ANA)) == TermChangeResult("o2", TERM)
     driver.accept("t2")
     assert (has_now(driver, "t1"), has_now(driver, "t2")) == (("North 101",), ("North 102",))
     assert driver.allocate("t3", 1, 0).classrooms == ("South 101",)
     driver.do(Release("t3", 1, ANA, "moved"))
-    assert driver.do(OpenTerm("o3", TERM, NORTH, ANA)) == Done("o3", TERM)
+    assert driver.do(OpenTerm("o3", TERM, NORTH, ANA)) == TermChangeResult("o3", TERM)
     assert has_now(driver, "t1") == ("101",)
 
 
@@ -112,7 +112,7 @@ def test_a_taken_room_gets_another_name_if_the_operator_says_so(driver: Driver) 
     assert (refused.code, refused.reason) == (
         "NOT_FREE", "room 101 must stay as it is in the list: it belongs to Medicina. Is 101 Turing the room 101?"
     )  # fmt: skip
-    assert driver.do(turing._replace(renamed=(("101", "101 Turing"),))) == Done("o2", TERM)
+    assert driver.do(turing._replace(renamed=(("101", "101 Turing"),))) == TermChangeResult("o2", TERM)
     assert has_now(driver, "t1") == ("101 Turing",)
     again = driver.decide(request("t1", 1, 0, program="Medicina"))
     assert isinstance(again, ReadResult) and again.answer.classrooms == ("101 Turing",)
@@ -126,7 +126,7 @@ def test_a_receipt_is_right_with_either_name_of_a_room(driver: Driver) -> None:
     driver.do(OpenTerm("o2", TERM, classrooms("North/102", "North/Turing"), ANA, (("101", "Turing"),)))
 
     def broken(room: str) -> list[BrokenRule]:
-        told = Observation("t1", 1, confirmed.last_seq, confirmed.hash.hex(), (room,), (), ())
+        told = ObservedAllocation("t1", 1, confirmed.last_seq, confirmed.hash.hex(), (room,), (), ())
         return check_rooms(driver.batches, [told])
 
     assert broken("101") == broken("Turing") == []
@@ -141,7 +141,7 @@ def test_a_room_gets_the_name_back_that_it_had(driver: Driver) -> None:
     driver.do(OpenTerm("o2", TERM, classrooms("North/Turing", "North/102"), ANA))
     driver.allocate("t2", 2, 0)
     back = OpenTerm("o3", TERM, NORTH, ANA, (("Turing", "101"),))
-    assert driver.do(back) == Done("o3", TERM)
+    assert driver.do(back) == TermChangeResult("o3", TERM)
     assert sorted(has_now(driver, "t2")) == ["101", "102"]
 
 
@@ -173,7 +173,7 @@ def test_a_list_replaces_sample_rooms_and_releases_them(driver: Driver) -> None:
         "BUSY", "sample room B01-C09 is held for Sistemas; try again when that proposal has ended"
     )  # fmt: skip
     driver.reject("t3")
-    assert driver.do(OpenTerm("o1", term, rooms, ANA)) == Done("o1", term)
+    assert driver.do(OpenTerm("o1", term, rooms, ANA)) == TermChangeResult("o1", term)
     [released] = driver.events("Released")
     assert (released.actor, released.request_id, released.body) == (ANA, "t1", (1, "the sample rooms were replaced"))
     assert driver.allocate("t4", 2, 0, term=term).classrooms == ("101", "102")
@@ -210,7 +210,7 @@ def test_the_first_rooms_are_those_that_stand_first_in_the_list(driver: Driver) 
     rooms = tuple(Room(f"Room {number}", "classroom", "Main", 40) for number in range(1, 12))
     driver.do(OpenTerm("o1", TERM, rooms, ANA))
     assert driver.allocate("t1", 3, 0).classrooms == ("Room 1", "Room 2", "Room 3")
-    assert driver.allocate("t2", 2, 0, fit=Fit(30)).classrooms == ("Room 4", "Room 5")
+    assert driver.allocate("t2", 2, 0, fit=Requirements(30)).classrooms == ("Room 4", "Room 5")
     driver.do(OpenTerm("o2", TERM, (Room("Room 0", "classroom", "Main", 40), *rooms), ANA))
     assert driver.allocate("t3", 7, 0).classrooms == (*(f"Room {number}" for number in range(6, 12)), "Room 0")
 
@@ -226,7 +226,7 @@ def test_only_a_list_in_another_order_is_written_in_the_form_that_keeps_it(drive
 def test_a_list_that_an_older_version_sorted_may_be_asked_for_again(driver: Driver) -> None:
     rooms = tuple(Room(name, "classroom", "Main", 40) for name in ("B", "A"))
     driver.do(OpenTerm("o1", TERM, Catalog.of(rooms).rooms, ANA))
-    assert driver.do(OpenTerm("o1", TERM, rooms, ANA)) == Done("o1", TERM)
+    assert driver.do(OpenTerm("o1", TERM, rooms, ANA)) == TermChangeResult("o1", TERM)
 
 
 @pytest.mark.parametrize(
@@ -248,6 +248,6 @@ def test_what_is_wrong_is_refused(driver: Driver, command: OpenTerm, code: str) 
 
 
 def test_operators_have_bounds_too() -> None:
-    driver = Driver(Rooms(default_catalog(), bounds=Bounds(open_terms_max=1)))
+    driver = Driver(RoomsMachine(default_catalog(), bounds=Quotas(open_terms_max=1)))
     driver.do(OPEN)
     assert driver.do(OPEN._replace(transaction_id="o2", term="2026-1")).code == "LIMIT_REACHED"

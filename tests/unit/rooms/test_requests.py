@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given, settings
 
 from projections.rooms.allocations import Allocation
-from projections.rooms.chronicle import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, Chronicle
+from projections.rooms.chronicle import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release
-from projections.rooms.fit import Fit
-from projections.rooms.log_view import LogView
-from projections.rooms.machine import Rooms
+from projections.rooms.fit import Requirements
+from projections.rooms.log_view import EventLogQuery
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.reasons import FEWER, MOBILE, NOT_ENOUGH, WHOLE, reason_of
-from projections.rooms.requests import Requests, Story
+from projections.rooms.requests import RequestLifecycle, RequestQuery
 from tests.unit.rooms.driver import Driver, fold, request
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
 from tests.unit.rooms.test_allocations import folded
@@ -28,7 +28,7 @@ ALL = 10_000
 @given(STEPS)
 def test_every_request_has_the_story_that_the_log_tells(steps: list[Any]) -> None:
     driver = play(steps)
-    requests = Requests(told(driver))
+    requests = RequestQuery(told(driver))
     stories = requests.search(limit=ALL)
     assert [one.number for one in stories] == [
         batch.first_seq + entry.offset
@@ -44,7 +44,7 @@ def test_every_request_has_the_story_that_the_log_tells(steps: list[Any]) -> Non
     }
 
 
-def _as_allocation(one: Story) -> tuple[Any, ...]:
+def _as_allocation(one: RequestLifecycle) -> tuple[Any, ...]:
     assert one.answered is not None
     ended = (one.ended.ts_us, one.ended.actor, one.ended.reason or "") if one.ended else (0, "", "")
     return (
@@ -63,7 +63,7 @@ def _facts(one: Allocation) -> tuple[Any, ...]:
 
 @pytest.fixture
 def driver() -> Driver:
-    driver = Driver(Rooms(CATALOG, hold_ms=HOLD_MS))
+    driver = Driver(RoomsMachine(CATALOG, hold_ms=HOLD_MS))
     driver.begin_epoch()
     return driver
 
@@ -81,7 +81,7 @@ def test_a_story_says_how_it_ended_and_when(driver: Driver) -> None:
     driver.now_us += HOLD_MS * 1_000
     driver.expire()
     driver.reserve("held", 1, 0)
-    requests = Requests(told(driver))
+    requests = RequestQuery(told(driver))
     by_id = {one.transaction_id: one for one in requests.search()}
     assert {name: one.result for name, one in by_id.items()} == {
         "yes": CONFIRMED, "no": REJECTED, "late": EXPIRED, "back": RELEASED, "open": EXPIRED, "none": DENIED,
@@ -91,7 +91,7 @@ def test_a_story_says_how_it_ended_and_when(driver: Driver) -> None:
     assert (by_id["none"].answered, by_id["none"].deadline_us, by_id["none"].classrooms) == (None, None, ())
     assert by_id["late"].answered is not None and by_id["late"].answered.ts_us == driver.now_us
     driver.do(CloseTerm("2025-2", "operator:eva"))
-    closed = {one.transaction_id: one for one in Requests(told(driver)).search(results=[CLOSED])}
+    closed = {one.transaction_id: one for one in RequestQuery(told(driver)).search(results=[CLOSED])}
     assert {name: (one.answered is not None, one.ended and one.ended.actor) for name, one in closed.items()} == {
         "yes": (True, "operator:eva"), "held": (False, "operator:eva"),
     }  # fmt: skip
@@ -101,7 +101,7 @@ def test_requests_are_found_by_faculty_program_term_and_result(driver: Driver) -
     driver.allocate("a", 1, 0, program="Ingeniería de Sistemas")
     driver.allocate("b", 1, 0, program="Sistemas y Computación")
     driver.reserve("c", 1, 0, faculty_id=2, faculty="Artes", program="Música", term="2026-1")
-    requests = Requests(told(driver))
+    requests = RequestQuery(told(driver))
 
     def found(**wanted: Any) -> str:
         return "".join(one.transaction_id for one in requests.search(**wanted))
@@ -114,16 +114,16 @@ def test_requests_are_found_by_faculty_program_term_and_result(driver: Driver) -
     newest = requests.search(limit=1)[0]
     assert found(before=newest.number) == "ba"
     assert requests.story(newest.number + 1) is None
-    driver.allocate("d", 1, 0, program="ESAC 157", fit=Fit(group="Tennis A"))
-    driver.allocate("e", 1, 0, program="ESAC 157", fit=Fit(group="Tennis B"))
-    requests = Requests(told(driver))
+    driver.allocate("d", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis A"))
+    driver.allocate("e", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis B"))
+    requests = RequestQuery(told(driver))
     assert found(program="tennis a") == found(program="esac 157 tennis A") == "d"
     assert found(program="esac") == "ed"
 
 
 def test_1000_drawn_requests_have_the_reason_that_a_replay_gives() -> None:
     """Each is decided once more, on the state that stood just before, by the machine itself."""
-    driver, random = Driver(Rooms(CATALOG, hold_ms=HOLD_MS)), Random(16)
+    driver, random = Driver(RoomsMachine(CATALOG, hold_ms=HOLD_MS)), Random(16)
     driver.begin_epoch()
     for number in range(1_000):
         name = f"t{number}"
@@ -139,7 +139,7 @@ def test_1000_drawn_requests_have_the_reason_that_a_replay_gives() -> None:
         if number % 10 == 9:
             driver.do(CloseTerm(f"term-{number // 10}", "operator:ana"))
     chronicle = told(driver)
-    requests, codes = Requests(chronicle), set()
+    requests, codes = RequestQuery(chronicle), set()
     state = driver.machine.fresh()
     for batch in driver.batches:
         for entry in batch.entries:
@@ -152,7 +152,7 @@ def test_1000_drawn_requests_have_the_reason_that_a_replay_gives() -> None:
     assert len(requests.search(limit=ALL)) == 1_000
 
 
-def _check_reason(state: Rooms, chronicle: Chronicle, story: Story, now_us: int) -> str:
+def _check_reason(state: RoomsMachine, chronicle: RequestHistory, story: RequestLifecycle, now_us: int) -> str:
     """`state`: all events before the request's decision. Gives the reason's code."""
     reason, term = reason_of(chronicle, story.number), state.inventory.terms[story.term]
     asked = request(
@@ -181,7 +181,7 @@ def test_others_are_those_who_waited_or_asked_within_a_minute(driver: Driver) ->
     driver.reserve("waits", 1, 0)
     driver.reserve("asked", 1, 0)
     driver.reserve("later", 1, 0)
-    requests = Requests(chronicle := told(driver))
+    requests = RequestQuery(chronicle := told(driver))
     [asked] = requests.with_id("asked")
     others = [requests.story(number) for number in reason_of(chronicle, asked.number).others]
     assert [one and one.transaction_id for one in others] == ["waits", "just before"]
@@ -196,13 +196,13 @@ def test_events_are_listed_with_what_they_are_about(driver: Driver) -> None:
     driver.expire()
     driver.do(Release("t1", 1, "operator:ana", "the roof leaks"))
     chronicle = told(driver)
-    log = LogView(chronicle)
+    log = EventLogQuery(chronicle)
     entries = [(batch, entry) for batch in driver.batches for entry in batch.entries]
     listed = log.events(limit=ALL)
     assert [(one.seq, one.ts_us, one.epoch, one.type, one.actor) for one in reversed(listed)] == [
         (seq, batch.ts_us, batch.epoch, entry.type, entry.actor) for seq, (batch, entry) in enumerate(entries, 1)
     ]  # fmt: skip
-    [second] = Requests(chronicle).with_id("t2")
+    [second] = RequestQuery(chronicle).with_id("t2")
     assert {one.request for one in log.events(faculty_ids=[2])} == {second.number}
     assert [one.type for one in log.events(faculty_ids=[2])] == ["Expired", "Reserved"]
     assert [one.body for one in log.events(types=["TermOpened"])] == [{"term": "2025-2"}]

@@ -10,19 +10,19 @@ import pytest
 from es.machine import Refused
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Proposal
-from projections.rooms.limits import Bounds
-from projections.rooms.machine import Rooms
+from projections.rooms.limits import Quotas
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 TERM = "2025-2"
 
 
 def bounded(**bounds: int) -> Driver:
-    return Driver(Rooms(default_catalog(), bounds=Bounds(**bounds)))
+    return Driver(RoomsMachine(default_catalog(), bounds=Quotas(**bounds)))
 
 
-def listed(*terms: str) -> Rooms:
-    return Rooms(default_catalog(), terms=frozenset(terms))
+def listed(*terms: str) -> RoomsMachine:
+    return RoomsMachine(default_catalog(), terms=frozenset(terms))
 
 
 def until_refused(driver: Driver, one_more: Callable[[int], dict[str, Any]], *, hold: bool = False) -> int:
@@ -78,7 +78,7 @@ def test_a_program_that_takes_all_it_can_leaves_some_to_its_faculty(
 
 
 def test_a_program_opens_1024_terms_and_another_one_can_still() -> None:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     assert until_refused(driver, lambda n: {"term": f"junk {n}"}) == 1_024
     assert isinstance(driver.reserve("t1", 1, 0, faculty_id=2, term="2026-1"), Proposal)
 

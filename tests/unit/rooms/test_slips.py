@@ -6,14 +6,14 @@ import pytest
 
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import Proposal, Release
-from projections.rooms.fit import Fit
-from projections.rooms.machine import Rooms
+from projections.rooms.fit import Requirements
+from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 
 @pytest.fixture
 def driver() -> Driver:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 2, 0, term="2026-II")
     return driver
 
@@ -33,7 +33,7 @@ def test_the_same_once_more_is_refused_with_the_first_id(driver: Driver) -> None
     assert (refused.status, refused.code, refused.known) == ("INVALID", "REPEATED", "t1")
     assert driver.reserve("t1", 2, 0, **again).status == "ACCEPTED", "a repetition under its own id is none"
     assert isinstance(driver.reserve("t3", 2, 0, program_id=2, program="Física", **again), Proposal)
-    assert isinstance(driver.reserve("t4", 2, 0, fit=Fit(20), **again), Proposal)
+    assert isinstance(driver.reserve("t4", 2, 0, fit=Requirements(20), **again), Proposal)
     assert isinstance(driver.reserve("t5", 2, 0, **again), Proposal), "the newest one asked for something else"
     driver.reject("t5")
     driver.reject("t4")

@@ -8,17 +8,17 @@ from uuid import uuid4
 
 from projections.rooms.catalog import default_catalog
 from projections.rooms.identity import request_id_of
-from projections.rooms.machine import Rooms
-from projections.rooms.timings import FACULTY, SERVER, RequestTimings, Source, Timing, Told, key_of
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.timings import FACULTY, SERVER, FinalReply, LatencySample, LatencySource, RequestTimings, key_of
 from tests.unit.rooms.driver import START, Driver
 
 T1, T2 = str(uuid4()), "a program's own id"
-A, B = Source(SERVER, "a", 1), Source(SERVER, "b", 1)
-F = Source(FACULTY, "faculty-1", 1)
+A, B = LatencySource(SERVER, "a", 1), LatencySource(SERVER, "b", 1)
+F = LatencySource(FACULTY, "faculty-1", 1)
 
 
 def history() -> Driver:
-    driver = Driver(Rooms(default_catalog()))
+    driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.reserve(T1, 7, 2)
     driver.accept(T1)
@@ -26,8 +26,8 @@ def history() -> Driver:
     return driver
 
 
-def timing(number: int, leg: str, ended_us: int, us: int, status: str = "", transaction_id: str = T1) -> Timing:
-    return Timing(number, leg, "lbb", status, 1, 1, transaction_id, ended_us, us)
+def timing(number: int, leg: str, ended_us: int, us: int, status: str = "", transaction_id: str = T1) -> LatencySample:
+    return LatencySample(number, leg, "lbb", status, 1, 1, transaction_id, ended_us, us)
 
 
 SERVER_TIMINGS = [timing(1, "sol_prop", 1_300, 300), timing(2, "ack_res", 1_900, 200, "ACCEPTED")]
@@ -37,10 +37,10 @@ FACULTY_TIMINGS = [
     timing(3, "sol_res", 2_000, 1_100),
     timing(4, "program", 2_000, 1_200, "ACCEPTED"),
 ]
-TOLD = Told(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", None, 1, 1, 700, 1_400)
+TOLD = FinalReply(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", None, 1, 1, 700, 1_400)
 
 
-def folded(*sources: tuple[Source, Iterable[Timing]]) -> RequestTimings:
+def folded(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> RequestTimings:
     model = RequestTimings()
     for batch in history().batches:
         model.feed(batch)

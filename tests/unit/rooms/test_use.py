@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from projections.rooms.catalog import Catalog, Room
-from projections.rooms.chronicle import Chronicle
+from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Correct
-from projections.rooms.fit import Fit
+from projections.rooms.fit import Requirements
 from projections.rooms.hours import hours_of
-from projections.rooms.machine import Rooms
-from projections.rooms.use import Use, Uses
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.use import Utilization, UtilizationQuery
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
@@ -22,27 +22,28 @@ def driver() -> Driver:
     """A1 and A2 can be joined. C1 is closed, and the seats of C2 are not known."""
     rooms = [Room(name, "classroom", name[0], 40) for name in ("A1", "A2", "B1", "C1")]
     rooms += [Room("C2", "classroom", "C", 0), Room("A1+A2", "classroom", "A", 80, parts=("A1", "A2"))]
-    driver = Driver(Rooms(Catalog.listed(rooms)))
+    driver = Driver(RoomsMachine(Catalog.listed(rooms)))
     driver.begin_epoch()
     return driver
 
 
-def uses(driver: Driver) -> Uses:
-    past = Chronicle.of(driver.batches)
-    return Uses(past, TERM, DAY)
+def uses(driver: Driver) -> UtilizationQuery:
+    past = RequestHistory.of(driver.batches)
+    return UtilizationQuery(past, TERM, DAY)
 
 
 def test_only_hours_that_count_are_used_and_unknown_students_fill_no_seats(driver: Driver) -> None:
-    driver.allocate("t1", 1, 0, fit=Fit(60, hours=hours_of(["MO 16:00-20:00", "TU 08:00-10:00"])))
+    driver.allocate("t1", 1, 0, fit=Requirements(60, hours=hours_of(["MO 16:00-20:00", "TU 08:00-10:00"])))
     hour = hours_of(["MO 08:00-09:00"])
-    driver.allocate("t2", 1, 0, faculty_id=2, faculty="Artes", fit=Fit(needs=("B1",), hours=hour))
-    driver.allocate("t3", 1, 0, fit=Fit(10, ("B1",), hours=hours_of(["MO 09:00-12:00"])))
-    driver.allocate("t4", 1, 0, fit=Fit(needs=("C2",)))
+    driver.allocate("t2", 1, 0, faculty_id=2, faculty="Artes", fit=Requirements(needs=("B1",), hours=hour))
+    driver.allocate("t3", 1, 0, fit=Requirements(10, ("B1",), hours=hours_of(["MO 09:00-12:00"])))
+    driver.allocate("t4", 1, 0, fit=Requirements(needs=("C2",)))
     driver.do(Correct("c1", TERM, "operator:ana", "flood", closes=("C1",)))
-    driver.reserve("t5", 1, 0, fit=Fit(needs=("B1",), hours=hours_of(["MO 12:00-13:00"])))
+    driver.reserve("t5", 1, 0, fit=Requirements(needs=("B1",), hours=hours_of(["MO 12:00-13:00"])))
     found = uses(driver)
     assert found.by_building() == {
-        "A": Use(2, 1_200, 240, 240, 60 / 80), "B": Use(1, 600, 240, 180, 10 / 40), "C": Use(1, 600, 600, 0, None),
+        "A": Utilization(2, 1_200, 240, 240, 60 / 80), "B": Utilization(1, 600, 240, 180, 10 / 40),
+        "C": Utilization(1, 600, 600, 0, None),
     }  # fmt: skip
     assert {room.id: use.used for room, use in found.by_room().items()} == {"A1": 120, "A2": 120, "B1": 240, "C2": 600}
     assert {name: (use.rooms, use.used) for name, use in found.by_faculty().items()} == {
@@ -52,7 +53,7 @@ def test_only_hours_that_count_are_used_and_unknown_students_fill_no_seats(drive
 
 
 def test_a_closed_term_was_used_as_it_was_last(driver: Driver) -> None:
-    driver.allocate("t1", 1, 0, fit=Fit(30))
+    driver.allocate("t1", 1, 0, fit=Requirements(30))
     before = uses(driver).whole()
     driver.do(CloseTerm(TERM, "operator:ana"))
-    assert uses(driver).whole() == before == Use(5, 3_000, 600, 600, 30 / 40)
+    assert uses(driver).whole() == before == Utilization(5, 3_000, 600, 600, 30 / 40)
