@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from es.replication.instant import ClockReading
-from nodes.chat.part import Service, Surroundings
+from nodes.chat.part import ChatService, ServiceContext
 from nodes.chat.principals import LOCKS, service_of
-from nodes.chat.reception import Asked
+from nodes.chat.reception import IncomingRequest
 from nodes.chat.roles import BINDER
 from nodes.chat.wire import OK, OVERTAKEN, Register
 from nodes.keys.principals import Principal
@@ -20,7 +20,7 @@ from nodes.keys.principals import Principal
 ENTRY_US: Final = 3_000_000
 
 
-class Entry(NamedTuple):
+class ServiceAddress(NamedTuple):
     """A registered service: its principal, addresses, epoch and expiry time."""
 
     who: Principal
@@ -30,16 +30,16 @@ class Entry(NamedTuple):
     until_us: int
 
 
-class Binder(Service):
+class NameService(ChatService):
     """Register services and answer address lookups."""
 
     door = BINDER
 
-    def __init__(self, around: Surroundings) -> None:
+    def __init__(self, around: ServiceContext) -> None:
         self._answer = around.reception.answer
-        self.entries: dict[str, Entry] = {}
+        self.entries: dict[str, ServiceAddress] = {}
 
-    def on_request(self, asked: Asked, now: ClockReading) -> None:
+    def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         """Handle a Register or Lookup request.
 
         If two processes register under one name, the later epoch wins and the other process gets OVERTAKEN.
@@ -54,7 +54,7 @@ class Binder(Service):
         if known is not None and known.epoch > epoch:
             self._answer(asked, OVERTAKEN)
             return
-        self.entries[service_of(asked.who)] = Entry(asked.who, endpoint, http, epoch, now.boot_us + ENTRY_US)
+        self.entries[service_of(asked.who)] = ServiceAddress(asked.who, endpoint, http, epoch, now.boot_us + ENTRY_US)
         self._answer(asked, OK)
 
     def facts(self) -> Mapping[str, int]:

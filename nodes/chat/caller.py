@@ -25,7 +25,7 @@ from nodes.chat.locks import WAIT_US
 from nodes.chat.principals import BINDER, KINDS, MANAGER
 from nodes.chat.wire import BUSY, NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE, Lookup
 from nodes.config.cluster import ClusterConfig, http_address
-from nodes.keys.followed_keys import FollowedKeys
+from nodes.keys.followed_keys import AllowListWatcher
 from nodes.keys.principals import Principal, principal
 from nodes.process.loop import drain
 from nodes.transport.curve import security_of
@@ -49,7 +49,7 @@ Sockets: TypeAlias = Context
 """The ZeroMQ context shared by all chat clients in a process."""
 
 
-class Failed(Exception):
+class RequestFailed(Exception):
     """A request was refused or timed out. `code` is a stable error code; `reason` is a message and may be empty."""
 
     def __init__(self, code: str, reason: str = "") -> None:
@@ -75,10 +75,10 @@ def open_sockets() -> Iterator[Sockets]:
 
 
 @asynccontextmanager
-async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[Caller]:
-    """Yield a short-lived Caller with its own context. Raises KeysError."""
+async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[RpcClient]:
+    """Yield a short-lived RpcClient with its own context. Raises KeysError."""
     with open_sockets() as sockets:
-        caller = Caller(config, who, sockets)
+        caller = RpcClient(config, who, sockets)
         try:
             yield caller
         finally:
@@ -93,7 +93,7 @@ class _Place(NamedTuple):
     http: str = ""
 
 
-class Caller:
+class RpcClient:
     """Send requests to chat services as the principal `who`.
 
     `on_event(event, number)` is called for each pushed event; `number` is its sequence number within the subscription.
@@ -119,9 +119,11 @@ class Caller:
         self._numbers = count(1)
 
     async def ask(self, service: str, request: Any, within_s: float = 2.0) -> Said:
-        """Send a request, retrying for up to `within_s`, and return the OK reply. Raises Failed otherwise."""
+        """Send a request, retrying for up to `within_s`, and return the OK reply. Raises RequestFailed otherwise."""
         transaction_id = f"{self._run_id}.{next(self._numbers)}"
-        failed = Failed(UNREACHABLE, f"no response from chat service {service!r}; check that the chat is running")
+        failed = RequestFailed(
+            UNREACHABLE, f"no response from chat service {service!r}; check that the chat is running"
+        )
         with suppress(TimeoutError):
             async with asyncio.timeout(within_s) as limit:
                 while True:
@@ -130,7 +132,7 @@ class Caller:
                     if code == wire.OK:
                         return answer
                     if code is not None:
-                        failed = Failed(code, answer.get("reason", ""))
+                        failed = RequestFailed(code, answer.get("reason", ""))
                     if code not in (None, BUSY, NOT_ACTIVE):
                         raise failed
                     # Retry only if the full wait fits: a lock must not be granted after the caller has given up.
@@ -141,14 +143,14 @@ class Caller:
         raise failed
 
     async def groups(self) -> Sequence[str]:
-        """Return the names of all groups. Raises Failed."""
+        """Return the names of all groups. Raises RequestFailed."""
         await self._connected(MANAGER)
         for _ in range(2):
             if (place := self._addresses.get(MANAGER)) is not None:
                 with suppress(OSError, HTTPException, ValueError):
                     return await asyncio.to_thread(_get_groups, place.http)
             await self._look_up(MANAGER)
-        raise Failed(UNREACHABLE, f"no response from chat service {MANAGER!r}; check that the chat is running")
+        raise RequestFailed(UNREACHABLE, f"no response from chat service {MANAGER!r}; check that the chat is running")
 
     async def close(self) -> None:
         """Close all connections."""
@@ -189,9 +191,9 @@ class Caller:
 
 
 @lru_cache(maxsize=4)
-def _known_keys(directory: Path) -> FollowedKeys:
+def _known_keys(directory: Path) -> AllowListWatcher:
     """Return the public key list shared by all clients in this process; reading 1,000 keys takes half a second."""
-    return FollowedKeys(directory)
+    return AllowListWatcher(directory)
 
 
 def _get_groups(url: str) -> Sequence[str]:

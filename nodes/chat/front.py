@@ -14,11 +14,11 @@ from es.codec import Batch
 from es.replication.effects import Refusal, SendAnswers
 from es.replication.instant import ClockReading
 from es.replication.leading import PrimaryRole
-from nodes.chat.hub import Hub
-from nodes.chat.lines import Lines, forget
+from nodes.chat.hub import SubscriptionHub
+from nodes.chat.lines import PeerConnections, forget
 from nodes.chat.metrics import HubMetrics
 from nodes.chat.principals import BINDER, STORE, part
-from nodes.chat.reception import Asked, Reception
+from nodes.chat.reception import IncomingRequest, RequestValidator
 from nodes.chat.wire import (
     BUSY,
     NOT_ACTIVE,
@@ -37,8 +37,8 @@ from nodes.chat.wire import (
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys import principals
 from nodes.keys.principals import Principal
-from nodes.replication.application import Front, Runtime
-from nodes.transport.door import Session
+from nodes.replication.application import ApplicationFrontend, FrontendContext
+from nodes.transport.door import PeerSession
 from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, RegistryAnswer, RegistryCommand
 
 REGISTER_US: Final = 1_000_000
@@ -49,16 +49,17 @@ SHOWN_MAX: Final = 1_000
 """Maximum number of member names in a ShowGroup reply. The reply's `count` includes all members."""
 
 
-class ManagerFront(Front):
+class ManagerFrontend(ApplicationFrontend):
     """Handle client requests in a chat server process. Clients are served only while the server is the primary."""
 
-    def __init__(self, config: ClusterConfig, own: ServerConfig, runtime: Runtime) -> None:
+    def __init__(self, config: ClusterConfig, own: ServerConfig, runtime: FrontendContext) -> None:
         self._own = own
         self._replica = runtime.replica
         node = runtime.replica.node
-        self._hub: Hub[Session] = Hub(node.fold)  # the snapshot's state; no later events are applied yet
-        self._reception = Reception(lambda: self.door)
-        self._lines = Lines(config, principals.server(own.name), runtime.loop, runtime.context)
+        # the snapshot's state; no later events are applied yet
+        self._hub: SubscriptionHub[PeerSession] = SubscriptionHub(node.fold)
+        self._reception = RequestValidator(lambda: self.door)
+        self._lines = PeerConnections(config, principals.server(own.name), runtime.loop, runtime.context)
         self._lines.call(BINDER, config.part("binder").endpoint, forget)
         self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
         for store in self._stores:
@@ -86,7 +87,7 @@ class ManagerFront(Front):
             self._check_role(now)
             self._handle(asked, now)
 
-    def _handle(self, asked: Asked, now: ClockReading) -> None:
+    def _handle(self, asked: IncomingRequest, now: ClockReading) -> None:
         hub, answer, (session, who, _, encoding, request) = self._hub, self._reception.answer, asked
         match request:
             case Login(again, shown, counts):
@@ -118,12 +119,12 @@ class ManagerFront(Front):
                 elif refusal is not None:
                     self._reply(asked, refusal)
 
-    def _reply_subscribed(self, asked: Asked, code: str) -> None:
+    def _reply_subscribed(self, asked: IncomingRequest, code: str) -> None:
         """Reply to a Login or Follow request with the groups that the screen is subscribed to."""
         groups = sorted(self._hub.screens[asked.session].topics) if code == OK else ()
         self._reception.answer(asked, code, groups=groups)
 
-    def _show_group(self, asked: Asked, group: str) -> None:
+    def _show_group(self, asked: IncomingRequest, group: str) -> None:
         """Reply with a group's members and online users. Users can only see groups that they belong to."""
         members = self._hub.registry.groups.get(group)
         if members is None or (asked.who.kind == "user" and asked.who.name not in members):
@@ -138,7 +139,7 @@ class ManagerFront(Front):
         for asked, outcome, _ in effect.answers:
             self._reply(asked, outcome)
 
-    def _reply(self, asked: Asked, outcome: RegistryAnswer) -> None:
+    def _reply(self, asked: IncomingRequest, outcome: RegistryAnswer) -> None:
         more = {"reason": outcome.reason} if outcome.reason else {}
         self._reception.answer(asked, outcome.code, **more, epoch=outcome.epoch)
 

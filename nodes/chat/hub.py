@@ -49,7 +49,7 @@ S = TypeVar("S", bound=Hashable)
 
 
 @dataclass(eq=False, slots=True)
-class Screen(Generic[S]):
+class Subscriber(Generic[S]):
     """One subscribed client connection.
 
     `topics` is shared by all screens of one person. `sent` counts the events addressed to the screen, `read` those that
@@ -75,11 +75,11 @@ class Screen(Generic[S]):
 
 
 @dataclass(eq=False, slots=True)
-class Person(Generic[S]):
+class OnlineUser(Generic[S]):
     """An online user or censor, with their subscriptions and screens."""
 
     topics: set[str] = field(default_factory=set)
-    screens: dict[S, Screen[S]] = field(default_factory=dict)
+    screens: dict[S, Subscriber[S]] = field(default_factory=dict)
 
 
 @dataclass(eq=False, slots=True)
@@ -107,7 +107,7 @@ class Delivery(NamedTuple, Generic[S]):
     number: int
 
 
-class Hub(Generic[S]):
+class SubscriptionHub(Generic[S]):
     """Track subscriptions to chat groups and fan out events to them.
 
     `registry` holds only committed state, because a login checked against uncommitted state could miss a membership. It
@@ -119,9 +119,9 @@ class Hub(Generic[S]):
         if begin is not None:
             self._fold.restore(begin.to_plain())
             self._fold.seq = begin.seq
-        self.topics: dict[str, dict[Principal, Person[S]]] = {}
-        self.people: dict[Principal, Person[S]] = {}
-        self.screens: OrderedDict[S, Screen[S]] = OrderedDict()
+        self.topics: dict[str, dict[Principal, OnlineUser[S]]] = {}
+        self.people: dict[Principal, OnlineUser[S]] = {}
+        self.screens: OrderedDict[S, Subscriber[S]] = OrderedDict()
         """Ordered by last renewal, oldest first."""
 
         self._users_here = Counter[str]()
@@ -130,7 +130,7 @@ class Hub(Generic[S]):
         self._held: set[tuple[str, int]] = set()
         self._numbers = RecentNumbers()
         self._stores: set[Hashable] = set()
-        self._waiting: deque[tuple[_QueuedEvent, Iterator[Screen[S]]]] = deque()
+        self._waiting: deque[tuple[_QueuedEvent, Iterator[Subscriber[S]]]] = deque()
         self.published = self.delivered = self.missed = self.lost = 0
         self.on_sent: Callable[[int], None] = lambda _: None
         """Called after a message or advert has been sent to all its screens, with the boot time in µs of its arrival.
@@ -297,11 +297,11 @@ class Hub(Generic[S]):
         shown: Mapping[str, int] | None, *, counts: bool = False,
     ) -> None:  # fmt: skip
         """Add or refresh a screen and subscribe it to `groups`. Its event counters restart unless this is a retry."""
-        person = self.people.setdefault(who, Person())
+        person = self.people.setdefault(who, OnlineUser())
         screen = self.screens.get(session)
         is_repeated = screen is not None and shown is not None
         if screen is None:
-            screen = Screen(who, session, encoding, 0, person.topics)
+            screen = Subscriber(who, session, encoding, 0, person.topics)
             self.screens[session] = person.screens[session] = screen
         screen.until_us = now_us + LEASE_US
         self.screens.move_to_end(session)
@@ -327,7 +327,7 @@ class Hub(Generic[S]):
         person.topics.clear()
         person.topics.update(wanted)
 
-    def _remove_screen(self, screen: Screen[S], *, lost: bool = False) -> None:
+    def _remove_screen(self, screen: Subscriber[S], *, lost: bool = False) -> None:
         """Remove a screen, and its person too if it was their last one."""
         who, person = screen.who, self.people[screen.who]
         del self.screens[screen.session], person.screens[screen.session]
@@ -358,7 +358,7 @@ class Hub(Generic[S]):
 
     def _notify(self, body: Mapping[str, Any], groups: Iterable[str]) -> None:
         """Queue a presence event once for each screen subscribed to any of `groups`."""
-        screens: dict[Screen[S], None] = {}
+        screens: dict[Subscriber[S], None] = {}
         for group in groups:
             is_large = self._is_large(group)
             for person in self.topics[group].values():
@@ -367,7 +367,7 @@ class Hub(Generic[S]):
                         screens[screen] = None
         self._publish(body, list(screens))
 
-    def _send_missed(self, screen: Screen[S]) -> None:
+    def _send_missed(self, screen: Subscriber[S]) -> None:
         """Send a newly logged-in screen its groups and the numbers of the messages that it missed."""
         shown, screen.shown = screen.shown, None
         if shown is None:
@@ -377,7 +377,7 @@ class Hub(Generic[S]):
         missed = sum(map(len, numbers.values()))
         self._send({**self._groups_event(screen.topics), "missed": missed, "numbers": numbers}, [screen])
 
-    def _send_groups(self, person: Person[S]) -> None:
+    def _send_groups(self, person: OnlineUser[S]) -> None:
         """Notify a person's screens of a membership change, except screens still waiting for `_release`."""
         screens = [screen for screen in person.screens.values() if screen.is_told and screen.shown is None]
         self._send(self._groups_event(person.topics), screens)
@@ -388,11 +388,11 @@ class Hub(Generic[S]):
     def _is_large(self, group: str) -> bool:
         return len(self.registry.groups.get(group, ())) > NAMED_MAX
 
-    def _publish(self, body: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
+    def _publish(self, body: Mapping[str, Any], screens: list[Subscriber[S]], asked_us: int | None = None) -> None:
         self.published += 1
         self._send(body, screens, asked_us)
 
-    def _send(self, body: Mapping[str, Any], screens: list[Screen[S]], asked_us: int | None = None) -> None:
+    def _send(self, body: Mapping[str, Any], screens: list[Subscriber[S]], asked_us: int | None = None) -> None:
         if screens:
             self._waiting.append((_QueuedEvent(body, asked_us), iter(screens)))
 

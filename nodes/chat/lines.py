@@ -14,8 +14,8 @@ from nodes.chat.wire import question, said
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
-from nodes.transport.calls import Calls
-from nodes.transport.curve import Curve, security_of
+from nodes.transport.calls import Reconnector
+from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.sockets import Context, Socket, request_dealer, send_parts
 
 UNHEARD_MAX: Final = 64
@@ -35,14 +35,14 @@ def forget(answer: Mapping[str, Any], now: ClockReading) -> None:
     """Discard a reply. Servers and stores re-register periodically regardless of the binder's reply."""
 
 
-class Lines:
+class PeerConnections:
     """Manage a process's outgoing connections, reopening them when its key files change."""
 
     def __init__(self, config: ClusterConfig, own: Principal, loop: Loop, context: Context) -> None:
         """Load the keys of `own`. Raises KeysError."""
         self._security = security_of(config, own)
         self._loop, self._context = loop, context
-        self._calls = Calls(loop, context)
+        self._calls = Reconnector(loop, context)
         self._peers: dict[Principal, tuple[str, OnAnswer]] = {}
         self._sockets: dict[Principal, Socket] = {}
         self._refresh_us = 0
@@ -67,7 +67,7 @@ class Lines:
             return
         self._refresh_us = now.boot_us + REFRESH_US
         self._calls.tick(now)
-        if isinstance(self._security, Curve) and self._security.refresh().must_reopen:
+        if isinstance(self._security, CurveSecurity) and self._security.refresh().must_reopen:
             for peer in self._peers:
                 self._disconnect(peer)
                 self._open(peer)

@@ -15,10 +15,10 @@ from prometheus_client.metrics_core import Metric
 from es.errors import EsError
 from es.replication.instant import ClockReading
 from nodes.chat.lines import asked_us
-from nodes.chat.locks import LockAnswer, Locks
-from nodes.chat.part import Service, Surroundings
+from nodes.chat.locks import LockAnswer, LockTable
+from nodes.chat.part import ChatService, ServiceContext
 from nodes.chat.principals import BINDER
-from nodes.chat.reception import Asked
+from nodes.chat.reception import IncomingRequest
 from nodes.chat.roles import LOCKS
 from nodes.chat.wire import BUSY, OK, OVERTAKEN, Hold, Lock, Register
 from nodes.keys import principals
@@ -29,28 +29,28 @@ CONFIRM_US: Final = 250_000
 REGISTER_US: Final = 1_000_000
 
 
-class Replaced(EsError):
+class LockServiceReplaced(EsError):
     """A lock service with a later epoch has started, so this one must exit."""
 
     code = "REPLACED"
 
 
-class LockService(Service):
+class LockService(ChatService):
     """Serve Lock, Hold and Unlock requests."""
 
     door = LOCKS
 
-    def __init__(self, around: Surroundings) -> None:
+    def __init__(self, around: ServiceContext) -> None:
         self._env = around
         self._answer = around.reception.answer
-        self._locks: Locks[Asked] = Locks()
+        self._locks: LockTable[IncomingRequest] = LockTable()
         self._run_id = secrets.token_hex(8)
         self._ask_us = self._register_us = 0
         for server in around.config.servers:
             around.lines.call(principals.server(server.name), server.requests, self._on_manager)
         around.lines.call(BINDER, around.config.part("binder").endpoint, self._on_binder)
 
-    def on_request(self, asked: Asked, now: ClockReading) -> None:
+    def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         match asked.request:
             case Lock(group):
                 answer = self._locks.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
@@ -87,11 +87,13 @@ class LockService(Service):
         requests.add_metric([BUSY], self._locks.refused)
         yield requests
 
-    def _reply(self, answer: LockAnswer[Asked]) -> None:
+    def _reply(self, answer: LockAnswer[IncomingRequest]) -> None:
         self._answer(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
 
     def _on_manager(self, reply: Mapping[str, Any], now: ClockReading) -> None:
-        """Handle the manager's reply with the latest epoch. Raises Replaced if it is later than this service's."""
+        """Handle the manager's reply with the latest epoch. Raises LockServiceReplaced if it is later than this
+        service's.
+        """
         epoch = reply.get("epoch")
         if reply.get("code") != OK or not isinstance(epoch, int):
             return
@@ -99,9 +101,9 @@ class LockService(Service):
             self._locks.begin(epoch, now.boot_us)
             logger().info("lock service obtained its epoch", epoch=epoch)
         if epoch > self._locks.epoch:
-            raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")
+            raise LockServiceReplaced(f"{self._env.own.name} was replaced by a newer lock service")
         self._locks.confirm(asked_us(reply))
 
     def _on_binder(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         if reply.get("code") == OVERTAKEN:
-            raise Replaced(f"{self._env.own.name} was replaced by a newer lock service")
+            raise LockServiceReplaced(f"{self._env.own.name} was replaced by a newer lock service")

@@ -54,7 +54,7 @@ Told = LockAnswer
 """Former name of LockAnswer, kept for compatibility."""
 
 
-class Locks(Generic[W]):
+class LockTable(Generic[W]):
     """Grant per-group write locks, at most one per person. No locks are granted before `begin` is called."""
 
     def __init__(self) -> None:

@@ -45,7 +45,7 @@ class StoreFailed(EsError):
     code = "LOG_WRITE_FAILED"
 
 
-class Record(NamedTuple):
+class MessageRecord(NamedTuple):
     """A stored message, identified by its group, number and author."""
 
     group: str
@@ -55,22 +55,22 @@ class Record(NamedTuple):
     sent_us: int
 
 
-class Page(NamedTuple):
+class MessagePage(NamedTuple):
     """One page of query results.
 
     `last` is the arrival position or message number of the last record. `is_all` is True on the final page.
     """
 
-    records: Sequence[Record]
+    records: Sequence[MessageRecord]
     last: int
     is_all: bool
 
 
-Job: TypeAlias = Callable[["MessagesFile"], Any]
+Job: TypeAlias = Callable[["MessageDatabase"], Any]
 Done: TypeAlias = Callable[[Any], None]
 
 
-class MessagesFile:
+class MessageDatabase:
     """The message database. Only one thread may use it at a time.
 
     `file` is a random id assigned when the database is created; arrival positions are only meaningful together with it.
@@ -111,7 +111,7 @@ class MessagesFile:
         self._sql.execute("COMMIT")
         return found
 
-    def add(self, record: Record) -> str:
+    def add(self, record: MessageRecord) -> str:
         """Insert a message. Return OK, also for a duplicate, or CONFLICT if a different message has the same key."""
         added = self._sql.execute('INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) '
                                   "VALUES (?, ?, ?, ?, ?)", record)  # fmt: skip
@@ -122,11 +122,11 @@ class MessagesFile:
                                     record[:3])  # fmt: skip
         return OK if known == record[3:] else CONFLICT
 
-    def of_group(self, group: str, after: int) -> Page:
+    def of_group(self, group: str, after: int) -> MessagePage:
         """Return a page of a group's messages with numbers greater than `after`."""
         return self._page("number", '"group" = ? AND number > ?', (group, after))
 
-    def arrived(self, after: int) -> Page:
+    def arrived(self, after: int) -> MessagePage:
         """Return a page of the messages that arrived after position `after`."""
         return self._page("place", "place > ?", (after,))
 
@@ -147,7 +147,7 @@ class MessagesFile:
         found = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
         return found or ("", 0)
 
-    def copy(self, store: str, file: str, records: Iterable[Record], place: int) -> None:
+    def copy(self, store: str, file: str, records: Iterable[MessageRecord], place: int) -> None:
         """Insert records copied from another store and save the position reached."""
         for record in records:
             self.add(record)
@@ -156,28 +156,28 @@ class MessagesFile:
     def close(self) -> None:
         self._sql.close()
 
-    def _page(self, order: str, condition: str, values: tuple[Any, ...]) -> Page:
+    def _page(self, order: str, condition: str, values: tuple[Any, ...]) -> MessagePage:
         rows = self._sql.execute(
             f'SELECT {order}, "group", number, author, text, sent_us FROM message '
             f"WHERE {condition} ORDER BY {order} LIMIT {PAGE_RECORDS_MAX}",
             values,
         )
-        records: list[Record] = []
+        records: list[MessageRecord] = []
         last, size_bytes = int(values[-1]), 0
         for at, *fields in rows:
-            record = Record(*fields)
+            record = MessageRecord(*fields)
             size_bytes += len(record.text.encode()) + len(record.group.encode())
             if records and size_bytes > PAGE_BYTES_MAX:
-                return Page(records, last, is_all=False)
+                return MessagePage(records, last, is_all=False)
             records.append(record)
             last = at
-        return Page(records, last, is_all=len(records) < PAGE_RECORDS_MAX)
+        return MessagePage(records, last, is_all=len(records) < PAGE_RECORDS_MAX)
 
 
-class FileWorker:
+class DatabaseWorker:
     """Run database jobs in a background thread. `ready_fd` becomes readable when `deliver` should be called."""
 
-    def __init__(self, file: MessagesFile) -> None:
+    def __init__(self, file: MessageDatabase) -> None:
         self._file = file
         self._waiting: deque[tuple[Job, Done]] = deque()
         self._finished: deque[tuple[Done, Any]] = deque()

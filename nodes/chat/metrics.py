@@ -9,7 +9,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from nodes.chat.hub import Hub
+from nodes.chat.hub import SubscriptionHub
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
 
@@ -17,7 +17,7 @@ from nodes.process.loop import read_clock
 class HubMetrics(Collector):
     """Read the hub's counters at each scrape."""
 
-    def __init__(self, hub: Hub[Any]) -> None:
+    def __init__(self, hub: SubscriptionHub[Any]) -> None:
         self._hub = hub
         self._publishing = Histogram(LEG_BOUNDS_US)
         hub.on_sent = self._on_sent

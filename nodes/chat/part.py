@@ -15,26 +15,26 @@ from prometheus_client.registry import Collector
 
 from es.replication.instant import ClockReading
 from nodes.chat import principals
-from nodes.chat.lines import Lines
-from nodes.chat.reception import Asked, Reception
-from nodes.config.cluster import ClusterConfig, PartConfig
+from nodes.chat.lines import PeerConnections
+from nodes.chat.reception import IncomingRequest, RequestValidator
+from nodes.config.cluster import ClusterConfig, ServiceConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
 from nodes.replication.metrics import ignored_family
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.door import Door
+from nodes.transport.door import Listener
 from nodes.transport.reopening import reopen
 
 
-class Surroundings(NamedTuple):
+class ServiceContext(NamedTuple):
     """Dependencies of a service: cluster and service configuration, event loop, outgoing connections and clients."""
 
     config: ClusterConfig
-    own: PartConfig
+    own: ServiceConfig
     loop: Loop
-    lines: Lines
-    reception: Reception
+    lines: PeerConnections
+    reception: RequestValidator
 
     @property
     def who(self) -> Principal:
@@ -42,7 +42,7 @@ class Surroundings(NamedTuple):
         return principals.part(self.own.name)
 
 
-class Service:
+class ChatService:
     """Base class of auxiliary services.
 
     All methods except `facts` and `metrics` are called in the event loop and must not block.
@@ -51,8 +51,8 @@ class Service:
     door: str
     """Name of the service's listening socket in nodes.chat.roles."""
 
-    def on_request(self, asked: Asked, now: ClockReading) -> None:
-        """Handle an authorized request. Reply now or later with `Reception.answer`."""
+    def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
+        """Handle an authorized request. Reply now or later with `RequestValidator.answer`."""
         raise NotImplementedError
 
     def on_turn(self, now: ClockReading) -> None:
@@ -74,15 +74,15 @@ class Service:
         """Release resources before the process exits."""
 
 
-class PartShell(Collector):
-    """Run a service as an event loop `Participant`: own its listening socket and export its metrics."""
+class ServiceRunner(Collector):
+    """Run a service as an event loop `LoopParticipant`: own its listening socket and export its metrics."""
 
     def __init__(
-        self, around: Surroundings, service: Service, context: sockets.Context, authenticator: Authenticator
+        self, around: ServiceContext, service: ChatService, context: sockets.Context, authenticator: Authenticator
     ) -> None:
         self._env, self._service = around, service
         self._context, self._authenticator = context, authenticator
-        self.doors: list[Door] = []
+        self.doors: list[Listener] = []
         self._open()
 
     def deadline(self) -> int | None:
@@ -104,7 +104,7 @@ class PartShell(Collector):
     def _open(self) -> None:
         name, endpoint, loop = self._service.door, self._env.own.endpoint, self._env.loop
         router = sockets.request_router(self._context, endpoint, self._authenticator.security, name)
-        self.doors.append(Door(name, router, self._authenticator, loop, self._context, self._on_ready))
+        self.doors.append(Listener(name, router, self._authenticator, loop, self._context, self._on_ready))
 
     def _on_ready(self, now: ClockReading) -> None:
         for asked in self._env.reception.requests(now):

@@ -14,9 +14,9 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 from nodes.chat import wire
-from nodes.chat.caller import Caller, Failed, Said, Sockets
+from nodes.chat.caller import RequestFailed, RpcClient, Said, Sockets
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCKS, MANAGER, USER
-from nodes.chat.storage import Storage
+from nodes.chat.storage import QuorumClient
 from nodes.chat.wire import Follow, Hold, Lock, Login, Logout, Publish, Renew, ShowGroup, Unfollow, Unlock
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
@@ -39,7 +39,7 @@ PUBLISHED_WITHIN_S: Final = 6.0
 """Timeout for publishing a message. It covers a manager failover."""
 
 
-class Event(NamedTuple):
+class ChatEvent(NamedTuple):
     """An event delivered to a client. `said` holds its fields, and `kind` is one of:
 
     - MESSAGE and ADVERT, with `group`, `number`, `author`, `text` and `at_us`. The first three identify a message.
@@ -59,10 +59,10 @@ class Event(NamedTuple):
     said: Mapping[str, Any]
 
 
-OnEvent = Callable[[Event], None]
+OnEvent = Callable[[ChatEvent], None]
 
 
-class Message(NamedTuple):
+class NumberedMessage(NamedTuple):
     """A message that has been assigned a number."""
 
     group: str
@@ -71,51 +71,51 @@ class Message(NamedTuple):
     sent_us: int
 
 
-class NotKnown(Failed):
+class DeliveryUnknown(RequestFailed):
     """It is unknown whether a message was sent.
 
-    Pass `message` to `Writer.send_again` to retry; recipients see it only once.
+    Pass `message` to `MessageSender.send_again` to retry; recipients see it only once.
     """
 
-    def __init__(self, message: Message, failed: Failed) -> None:
+    def __init__(self, message: NumberedMessage, failed: RequestFailed) -> None:
         super().__init__(wire.NOT_KNOWN, failed.reason or failed.code)
         self.message = message
 
 
-class Writer:
+class MessageSender:
     """Send messages to groups, one at a time."""
 
-    def __init__(self, caller: Caller) -> None:
+    def __init__(self, caller: RpcClient) -> None:
         self._caller = caller
-        self._storage = Storage(caller)
+        self._storage = QuorumClient(caller)
         self._send_lock = asyncio.Lock()
         self._unlocking: asyncio.Task[None] | None = None
 
     async def send(self, group: str, text: str) -> int:
         """Store a message and deliver it to everyone connected to the group.
 
-        Return the number of user screens that it was sent to. Raises NotKnown if it may have been sent, Failed if it
-        was not.
+        Return the number of user screens that it was sent to. Raises DeliveryUnknown if it may have been sent,
+        RequestFailed if it was not.
         """
         text = text.replace("\r\n", "\n").strip()
         if fault := wire.text_fault(text):
-            raise Failed(wire.INVALID, fault)
+            raise RequestFailed(wire.INVALID, fault)
         async with self._locked(group) as number:
-            message = Message(group, number, text, time.time_ns() // 1_000)
+            message = NumberedMessage(group, number, text, time.time_ns() // 1_000)
             try:
                 return await self._store_and_publish(message)
-            except Failed as failed:
+            except RequestFailed as failed:
                 raise _send_error(message, failed) from None
 
-    async def send_again(self, message: Message) -> int:
-        """Retry the message of a NotKnown error. Return and raise as `send` does."""
+    async def send_again(self, message: NumberedMessage) -> int:
+        """Retry the message of a DeliveryUnknown error. Return and raise as `send` does."""
         try:
             async with self._locked(message.group):
                 return await self._store_and_publish(message)
-        except Failed as failed:
+        except RequestFailed as failed:
             raise _send_error(message, failed) from None
 
-    async def _store_and_publish(self, message: Message) -> int:
+    async def _store_and_publish(self, message: NumberedMessage) -> int:
         group, number, text, sent_us = message
         await self._storage.write(group, number, text, sent_us)
         answer = await self._caller.ask(MANAGER, Publish(group, number, text), PUBLISHED_WITHIN_S)
@@ -135,13 +135,13 @@ class Writer:
                 self._unlocking = asyncio.create_task(self._unlock(group, number))  # unlock in the background
 
     async def _unlock(self, group: str, number: int) -> None:
-        with suppress(Failed):
+        with suppress(RequestFailed):
             await self._caller.ask(LOCKS, Unlock(group, number), HOLD_S)
 
     async def _renew_lock(self, group: str, number: int) -> None:
         while True:
             await asyncio.sleep(HOLD_S)
-            with suppress(Failed):
+            with suppress(RequestFailed):
                 await self._caller.ask(LOCKS, Hold(group, number), HOLD_S)
 
     async def close(self) -> None:
@@ -151,16 +151,16 @@ class Writer:
         await self._storage.close()
 
 
-def _send_error(message: Message, failed: Failed) -> Failed:
-    """Convert a transient failure to NotKnown, because the message may have been sent anyway."""
-    return NotKnown(message, failed) if failed.may_pass else failed
+def _send_error(message: NumberedMessage, failed: RequestFailed) -> RequestFailed:
+    """Convert a transient failure to DeliveryUnknown, because the message may have been sent anyway."""
+    return DeliveryUnknown(message, failed) if failed.may_pass else failed
 
 
-class Screen:
+class SubscriberClient:
     """A client's subscription to groups. It renews its lease with the manager every RENEW_S."""
 
     def __init__(self, config: ClusterConfig, who: Principal, sockets: Sockets, on_event: OnEvent) -> None:
-        self.caller = Caller(config, who, sockets, self._on_push)
+        self.caller = RpcClient(config, who, sockets, self._on_push)
         self.shown: dict[str, int] = {}
         """Number of the last message shown, by group. It is sent at login to find out which messages were missed."""
 
@@ -174,7 +174,7 @@ class Screen:
         self._subscription: Any = None
 
     async def subscribe(self, request: Any) -> Sequence[str]:
-        """Send a Login or Follow request and keep the subscription alive. Return the groups. Raises Failed."""
+        """Send a Login or Follow request and keep the subscription alive. Return the groups. Raises RequestFailed."""
         self._wants_groups = request.shown is not None
         self.shown = self.shown or dict(request.shown or {})
         groups = await self._sign_in(request)
@@ -190,7 +190,7 @@ class Screen:
         return groups
 
     async def unsubscribe(self, request: Any) -> None:
-        """End the subscription. Later messages will not be reported as missed. Raises Failed."""
+        """End the subscription. Later messages will not be reported as missed. Raises RequestFailed."""
         self.shown = {}
         if self._renewing is not None:
             self._renewing.cancel()
@@ -209,25 +209,25 @@ class Screen:
                 self._acknowledged = self._received
                 answer = await self.caller.ask(MANAGER, Renew(self._acknowledged))
                 self._update_presence(answer.get("here", {}))
-            except Failed as failed:
+            except RequestFailed as failed:
                 if failed.code == wire.NOT_HERE:
                     is_away = not await self._resubscribe()
                 elif not is_away:
                     is_away = True
-                    self._on_event(Event("AWAY", {}))
+                    self._on_event(ChatEvent("AWAY", {}))
                 continue
             if is_away:
                 is_away = False
-                self._on_event(Event("BACK", {}))
+                self._on_event(ChatEvent("BACK", {}))
 
     async def _resubscribe(self) -> bool:
         """Log in again after a manager failover or an expired lease. Return whether that succeeded."""
         request = self._subscription
         try:
             await self._sign_in(request._replace(again=True) if isinstance(request, Login) else request)
-        except Failed:
+        except RequestFailed:
             return False
-        self._on_event(Event("BACK", {}))
+        self._on_event(ChatEvent("BACK", {}))
         return True
 
     def _on_push(self, fields: Said, number: int) -> None:
@@ -246,7 +246,7 @@ class Screen:
             self._seen[name] = None
             if len(self._seen) > SEEN_MAX:
                 self._seen.popitem(last=False)
-        self._on_event(Event(kind, fields))
+        self._on_event(ChatEvent(kind, fields))
 
     def _on_groups(self, fields: Said) -> None:
         """Handle a GROUPS event, which follows a login (and may report missed messages) or a membership change."""
@@ -256,14 +256,14 @@ class Screen:
         else:  # 0: the manager knows of no message
             self.shown = {group: number or self.shown.get(group, 0) for group, number in newest.items()}
         if missed:
-            self._on_event(Event("MISSED", {"count": missed, "numbers": fields.get("numbers", {})}))
+            self._on_event(ChatEvent("MISSED", {"count": missed, "numbers": fields.get("numbers", {})}))
         if self._wants_groups:
-            self._on_event(Event("GROUPS", {"shown": dict(self.shown)}))
+            self._on_event(ChatEvent("GROUPS", {"shown": dict(self.shown)}))
 
     def _update_presence(self, here: Mapping[str, int]) -> None:
         if here != self._here:
             self._here = here
-            self._on_event(Event("PRESENT", {"here": here}))
+            self._on_event(ChatEvent("PRESENT", {"here": here}))
 
     async def close(self) -> None:
         """Close the connections. Without `unsubscribe`, the manager drops the screen when its lease expires."""
@@ -277,9 +277,9 @@ class User:
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
         """Load the user's keys. Raises KeysError."""
-        self._screen = Screen(config, Principal(USER, name), sockets, on_event)
+        self._screen = SubscriberClient(config, Principal(USER, name), sockets, on_event)
         self.caller = self._screen.caller
-        self._writer = Writer(self.caller)
+        self._writer = MessageSender(self.caller)
         self.send = self._writer.send
         self.send_again = self._writer.send_again
         self.groups = self.caller.groups
@@ -290,19 +290,21 @@ class User:
         return self._screen.shown
 
     async def login(self, shown: Mapping[str, int] | None = None) -> Sequence[str]:
-        """Log in (OP1) and return the user's groups. Raises Failed.
+        """Log in (OP1) and return the user's groups. Raises RequestFailed.
 
         To resume an earlier session on the same screen, pass that User's `shown`. Any mapping, even an empty one,
-        enables the GROUPS and PRESENT events (see Event).
+        enables the GROUPS and PRESENT events (see ChatEvent).
         """
         return await self._screen.subscribe(Login(shown=shown, counts=shown is not None))
 
     async def logout(self) -> None:
-        """Log out (OP3). Raises Failed."""
+        """Log out (OP3). Raises RequestFailed."""
         await self._screen.unsubscribe(Logout())
 
     async def members(self, group: str) -> Said:
-        """Return the `members`, their `count` and those online (`here`) for one of the user's groups. Raises Failed."""
+        """Return the `members`, their `count` and those online (`here`) for one of the user's groups. Raises
+        RequestFailed.
+        """
         return await self.caller.ask(MANAGER, ShowGroup(group))
 
     async def close(self) -> None:
@@ -316,7 +318,7 @@ class Censor:
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
         """Load the censor's keys. Raises KeysError."""
-        self._screen = Screen(config, Principal(CENSOR, name), sockets, on_event)
+        self._screen = SubscriberClient(config, Principal(CENSOR, name), sockets, on_event)
         self.caller = self._screen.caller
         self.groups = self.caller.groups
         self.close = self._screen.close
@@ -324,12 +326,12 @@ class Censor:
     async def follow(self, group: str, shown: Mapping[str, int] | None = None) -> None:
         """Start following a group (OP4). `shown` is as in `User.login`.
 
-        Raises Failed, with code FOLLOWING if this client already follows another group.
+        Raises RequestFailed, with code FOLLOWING if this client already follows another group.
         """
         await self._screen.subscribe(Follow(group, shown))
 
     async def stop(self) -> None:
-        """Stop following the group (OP5). Raises Failed."""
+        """Stop following the group (OP5). Raises RequestFailed."""
         await self._screen.unsubscribe(Unfollow())
 
 
@@ -338,8 +340,8 @@ class Advertiser:
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets) -> None:
         """Load the advertiser's keys. Raises KeysError."""
-        self.caller = Caller(config, Principal(ADVERTISER, name), sockets)
-        self._writer = Writer(self.caller)
+        self.caller = RpcClient(config, Principal(ADVERTISER, name), sockets)
+        self._writer = MessageSender(self.caller)
         self.send = self._writer.send
         self.send_again = self._writer.send_again
         self.groups = self.caller.groups

@@ -9,7 +9,7 @@ from operator import not_
 from typing import Final
 
 from es.names import is_plain
-from nodes.keys.principals import NODES, PEOPLE, Kind, Kinds, Principal, is_person_name
+from nodes.keys.principals import NODES, PEOPLE, Kinds, Principal, PrincipalKind, is_person_name
 
 USER, CENSOR, ADVERTISER = "user", "censor", "advertiser"
 PERSONS: Final = (USER, CENSOR, ADVERTISER)
@@ -20,11 +20,11 @@ BINDER: Final = Principal("binder")
 
 KINDS: Final[Kinds] = {
     **NODES,
-    "binder": Kind(not_, "binder"),
-    LOCK: Kind(is_plain, "lock:NAME"),
-    STORE: Kind(is_plain, "store:NAME"),
+    "binder": PrincipalKind(not_, "binder"),
+    LOCK: PrincipalKind(is_plain, "lock:NAME"),
+    STORE: PrincipalKind(is_plain, "store:NAME"),
     **PEOPLE,
-    **{kind: Kind(is_person_name, f"{kind}:NAME") for kind in PERSONS},
+    **{kind: PrincipalKind(is_person_name, f"{kind}:NAME") for kind in PERSONS},
 }
 
 

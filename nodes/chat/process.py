@@ -7,16 +7,16 @@ from functools import partial
 from typing import Final
 
 from nodes.chat import principals
-from nodes.chat.binder import Binder
-from nodes.chat.front import ManagerFront
-from nodes.chat.lines import Lines
+from nodes.chat.binder import NameService
+from nodes.chat.front import ManagerFrontend
+from nodes.chat.lines import PeerConnections
 from nodes.chat.lock_service import LockService
-from nodes.chat.part import PartShell, Service, Surroundings
-from nodes.chat.reception import Reception
+from nodes.chat.part import ChatService, ServiceContext, ServiceRunner
+from nodes.chat.reception import RequestValidator
 from nodes.chat.roles import ROLES
 from nodes.chat.store import StoreService
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
-from nodes.process.exporter import Exporter, registry_of
+from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, run_process
 from nodes.replication import server
@@ -27,8 +27,8 @@ from nodes.transport.connection_bounds import connection_limits
 from nodes.transport.curve import security_of
 from projections.chat.registry import GroupRegistry
 
-_SERVICES: Final[Mapping[str, Callable[[Surroundings], Service]]] = {
-    "binder": Binder, principals.LOCK: LockService, principals.STORE: StoreService,
+_SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
+    "binder": NameService, principals.LOCK: LockService, principals.STORE: StoreService,
 }  # fmt: skip
 
 
@@ -39,7 +39,7 @@ def run_server(config: ClusterConfig, name: str) -> None:
 
 def application(config: ClusterConfig, own: ServerConfig) -> Application:
     """Return the chat application for the server `own`."""
-    return Application(GroupRegistry(), partial(ManagerFront, config, own), ROLES)
+    return Application(GroupRegistry(), partial(ManagerFrontend, config, own), ROLES)
 
 
 def run_part(config: ClusterConfig, name: str) -> None:
@@ -51,14 +51,14 @@ def run_part(config: ClusterConfig, name: str) -> None:
     who = principals.part(name)
     security = security_of(config, who)
     loop, context = Loop(), sockets.context()
-    reception = Reception(lambda: shell.doors[0])
-    around = Surroundings(config, own, loop, Lines(config, who, loop, context), reception)
+    reception = RequestValidator(lambda: shell.doors[0])
+    around = ServiceContext(config, own, loop, PeerConnections(config, who, loop, context), reception)
     service = _SERVICES[who.kind](around)
     authenticator = Authenticator(security, loop, context, ROLES, connection_limits(service.door))
-    shell = PartShell(around, service, context, authenticator)
+    shell = ServiceRunner(around, service, context, authenticator)
     loop.stop_on_signals()  # before /status answers, since a stop signal may follow immediately
     host, port = http_address(own.http)
-    exporter = Exporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
+    exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
     logger().info(f"{who.kind} started", endpoint=own.endpoint)
     run_process(
         loop, shell, exporter.close, service.close, shell.close, around.lines.close, authenticator.close,

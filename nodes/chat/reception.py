@@ -10,7 +10,7 @@ from es.replication.instant import ClockReading
 from nodes.chat.roles import ROLES
 from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, hear, verb_of
 from nodes.keys.principals import Principal
-from nodes.transport.door import PEER_FULL, PEER_GONE, Door, Session
+from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.encoding import Encoding, encode_map
 from nodes.transport.refusals import IDENTITY
 from nodes.transport.token_bucket import TokenBucket
@@ -25,29 +25,29 @@ PERSONS_MAX: Final = 10_000
 _TRUSTED: Final = ("server", "lock", "store", "operator")
 
 
-class Asked(NamedTuple):
+class IncomingRequest(NamedTuple):
     """A validated request, with its sender and reply destination."""
 
-    session: Session
+    session: PeerSession
     who: Principal
     transaction_id: str
     encoding: Encoding
     request: Any
 
 
-class Reception:
+class RequestValidator:
     """Receive requests on a listening socket and send the replies.
 
     `door_of` returns the current listener, which may be reopened. `refused` counts refusals by code and undelivered
     replies by reason.
     """
 
-    def __init__(self, door_of: Callable[[], Door]) -> None:
+    def __init__(self, door_of: Callable[[], Listener]) -> None:
         self._listener = door_of
         self.refused: Counter[str] = Counter(dict.fromkeys((INVALID, FORBIDDEN, BUSY, PEER_GONE, PEER_FULL), 0))
         self._rates: OrderedDict[Principal, TokenBucket] = OrderedDict()
 
-    def requests(self, now: ClockReading) -> Iterator[Asked]:
+    def requests(self, now: ClockReading) -> Iterator[IncomingRequest]:
         """Yield the valid, authorized requests within the rate limit, and refuse all others."""
         listener = self._listener()
         for received in listener.messages():
@@ -59,7 +59,7 @@ class Reception:
             if transaction_id is None:
                 self.refused[INVALID] += 1
                 continue
-            asked = Asked(session, who, transaction_id, encoding, request)
+            asked = IncomingRequest(session, who, transaction_id, encoding, request)
             if request is None:
                 self.answer(asked, INVALID, reason=fault)
             elif not ROLES.may_ask(listener.name, who, request):
@@ -71,14 +71,14 @@ class Reception:
             else:
                 yield asked
 
-    def answer(self, asked: Asked, code: str, **fields: Any) -> None:
+    def answer(self, asked: IncomingRequest, code: str, **fields: Any) -> None:
         """Send a reply with `code` and any additional fields."""
         if code in self.refused:
             self.refused[code] += 1
         reply = {"transaction_id": asked.transaction_id, "code": code, **fields}
         self.send(asked.session, encode_map(reply, asked.encoding))
 
-    def send(self, session: Session, payload: bytes, *more: bytes) -> None:
+    def send(self, session: PeerSession, payload: bytes, *more: bytes) -> None:
         """Send a payload to a session, counting it if it cannot be delivered."""
         why = self._listener().send(session, b"", payload, *more)
         if why is not None:

@@ -24,7 +24,7 @@ from nodes.chat.wire import (
     Unfollow,
     Unlock,
 )
-from nodes.transport.roles import HEARTBEATS, NOTHING, REQUESTS, Roles
+from nodes.transport.roles import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.chat.registry import (
     BeginEpoch,
     Confirm,
@@ -44,7 +44,7 @@ BINDER: Final = "binder"
 _LOCK_REQUESTS: Final = (Lock, Hold, Unlock)
 _CLIENT_LOOKUPS: Final = dict.fromkeys((*PERSONS, "operator", "auditor"), (Lookup,))
 
-ROLES: Final[Roles] = Roles(
+ROLES: Final[RolePermissions] = RolePermissions(
     KINDS,
     {
         REQUESTS: {

@@ -10,8 +10,8 @@ import asyncio
 from collections.abc import Coroutine, Sequence
 from typing import Any, Final
 
-from nodes.chat.caller import Caller, Failed, Said
-from nodes.chat.messages_file import Record
+from nodes.chat.caller import RequestFailed, RpcClient, Said
+from nodes.chat.messages_file import MessageRecord
 from nodes.chat.principals import STORE
 from nodes.chat.wire import CONFLICT, NO_QUORUM, QUORUM, Read, Store
 
@@ -21,26 +21,28 @@ WITHIN_S: Final = 2.0
 STORES: Final = tuple(f"{STORE}-{number}" for number in range(1, COPIES + 1))
 
 
-class Storage:
+class QuorumClient:
     """Read from and write to the five stores as one principal."""
 
-    def __init__(self, caller: Caller) -> None:
+    def __init__(self, caller: RpcClient) -> None:
         self._caller = caller
         self._in_flight: set[asyncio.Task[Said]] = set()
 
     async def write(self, group: str, number: int, text: str, sent_us: int) -> None:
-        """Return once two stores have the message on disk. The other writes continue in the background. Raises Failed.
+        """Return once two stores have the message on disk. The other writes continue in the background. Raises
+        RequestFailed.
         """
         await self._ask_quorum(Store(group, number, text, sent_us))
 
-    async def read(self, group: str, after: int = 0) -> tuple[Sequence[Record], int | None]:
+    async def read(self, group: str, after: int = 0) -> tuple[Sequence[MessageRecord], int | None]:
         """Read a page of a group's messages with numbers greater than `after`, merged from two stores.
 
-        Return the records and the `after` value for the next page, which is None on the last page. Raises Failed.
+        Return the records and the `after` value for the next page, which is None on the last page. Raises
+        RequestFailed.
         """
         pages = await self._ask_quorum(Read(group, after))
         cut = [page["last"] for page in pages if not page["is_all"]]
-        records = {Record(*fields) for page in pages for fields in page["records"]}
+        records = {MessageRecord(*fields) for page in pages for fields in page["records"]}
         last = min(cut, default=None)
         return sorted(record for record in records if last is None or record.number <= last), last
 
@@ -55,12 +57,12 @@ class Storage:
         for reply in asyncio.as_completed(asked):
             try:
                 answers.append(await reply)
-            except Failed as failed:
+            except RequestFailed as failed:
                 if failed.code == CONFLICT:
                     raise
             if len(answers) == QUORUM:
                 return answers
-        raise Failed(NO_QUORUM, f"{len(answers)} of {COPIES} stores answered, but {QUORUM} are needed")
+        raise RequestFailed(NO_QUORUM, f"{len(answers)} of {COPIES} stores answered, but {QUORUM} are needed")
 
     def _start(self, request: Coroutine[Any, Any, Said]) -> asyncio.Task[Said]:
         task = asyncio.create_task(request)

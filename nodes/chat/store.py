@@ -13,10 +13,10 @@ from es.log.directory_lock import DirectoryLock
 from es.replication.instant import ClockReading
 from nodes.chat import principals
 from nodes.chat.lines import forget
-from nodes.chat.messages_file import FileWorker, Job, MessagesFile, Page, Record
-from nodes.chat.part import Service, Surroundings
+from nodes.chat.messages_file import DatabaseWorker, Job, MessageDatabase, MessagePage, MessageRecord
+from nodes.chat.part import ChatService, ServiceContext
 from nodes.chat.principals import BINDER, STORE
-from nodes.chat.reception import Asked
+from nodes.chat.reception import IncomingRequest
 from nodes.chat.roles import STORES
 from nodes.chat.wire import BUSY, OK, Copy, Read, Recent, Register, Store
 from nodes.keys.principals import Principal
@@ -28,20 +28,20 @@ WAITING_MAX: Final = 256
 COPY_US: Final = 1_000_000
 
 
-class StoreService(Service):
+class StoreService(ChatService):
     """Serve Store, Read, Copy and Recent requests from the local database."""
 
     door = STORES
 
-    def __init__(self, around: Surroundings) -> None:
+    def __init__(self, around: ServiceContext) -> None:
         """Lock the data directory and open the database. Raises StoreFailed or LogInUse."""
         self._env = around
         self._answer = around.reception.answer
         assert around.own.data is not None, "a store must have a data directory"
         around.own.data.mkdir(parents=True, exist_ok=True)
         self._lock = DirectoryLock(around.own.data)
-        self._file = MessagesFile(around.own.data, around.config.cluster_id)
-        self._worker = FileWorker(self._file)
+        self._file = MessageDatabase(around.own.data, around.config.cluster_id)
+        self._worker = DatabaseWorker(self._file)
         self._writing = Histogram(DISK_BOUNDS_US)
         around.loop.register(self._worker.ready_fd, self._on_done)
         self._peers = [
@@ -56,13 +56,13 @@ class StoreService(Service):
         around.lines.call(BINDER, around.config.part("binder").endpoint, forget)
         self._due_us = 0
 
-    def on_request(self, asked: Asked, now: ClockReading) -> None:
+    def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         if self._worker.waiting >= WAITING_MAX:
             self._answer(asked, BUSY)
             return
         match asked.request:
             case Store(group, number, text, sent_us):
-                record = Record(group, number, str(asked.who), text, sent_us)
+                record = MessageRecord(group, number, str(asked.who), text, sent_us)
                 self._worker.submit(lambda file: file.add(record), partial(self._on_stored, asked, now.boot_us))
             case Read(group, after):
                 self._worker.submit(lambda file: file.of_group(group, after), partial(self._send_page, asked))
@@ -112,11 +112,11 @@ class StoreService(Service):
     def _on_done(self, now: ClockReading) -> None:
         self._worker.deliver()
 
-    def _on_stored(self, asked: Asked, asked_us: int, code: str) -> None:
+    def _on_stored(self, asked: IncomingRequest, asked_us: int, code: str) -> None:
         self._writing.observe(self._env.loop.clock().boot_us - asked_us)
         self._answer(asked, code)
 
-    def _send_page(self, asked: Asked, page: Page) -> None:
+    def _send_page(self, asked: IncomingRequest, page: MessagePage) -> None:
         records = [list(record) for record in page.records]
         self._answer(asked, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
 
@@ -124,6 +124,6 @@ class StoreService(Service):
         """Save a page of messages from another store, and request the next page if there is one."""
         if reply.get("code") != OK or not reply["records"]:
             return
-        records, store, last = [Record(*fields) for fields in reply["records"]], reply["store"], reply["last"]
+        records, store, last = [MessageRecord(*fields) for fields in reply["records"]], reply["store"], reply["last"]
         job: Job = lambda file: file.copy(str(peer), store, records, last)  # noqa: E731
         self._worker.submit(job, lambda _: None if reply["is_all"] else self._request_copy(peer, now))

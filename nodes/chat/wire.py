@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from es.names import TEXT_CHARS_MAX, is_name, is_plain
 from nodes.keys.principals import is_person_name
-from nodes.transport.encoding import Encoding, Unreadable, encode_map, parse
+from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
 from projections.chat.registry import (
     GROUPS_OF_USER_MAX,
     BeginEpoch,
@@ -253,7 +253,7 @@ _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
 """Validator and error text for each field name, shared by all request types."""
 
 
-class Heard(NamedTuple):
+class DecodedRequest(NamedTuple):
     """Result of parsing a request. If the payload is invalid, `request` is None and `fault` gives the reason."""
 
     transaction_id: str | None
@@ -262,23 +262,25 @@ class Heard(NamedTuple):
     fault: str = ""
 
 
-def hear(payload: bytes) -> Heard:
+def hear(payload: bytes) -> DecodedRequest:
     """Parse and validate a request payload."""
     try:
         items, encoding, is_array = parse(payload)
-    except Unreadable as error:
-        return Heard(error.transaction_id, Encoding.MSGPACK, None, str(error))
+    except UnreadablePayload as error:
+        return DecodedRequest(error.transaction_id, Encoding.MSGPACK, None, str(error))
     [message] = items if len(items) == 1 else [None]
     if is_array or type(message) is not dict:
-        return Heard(None, encoding, None, "a message must be a single map without duplicate keys")
+        return DecodedRequest(None, encoding, None, "a message must be a single map without duplicate keys")
     transaction_id = message.get("transaction_id")
     if type(transaction_id) is not str or not is_name(transaction_id):
-        return Heard(None, encoding, None, f"transaction_id must be 1 to {TEXT_CHARS_MAX} printable characters")
+        return DecodedRequest(
+            None, encoding, None, f"transaction_id must be 1 to {TEXT_CHARS_MAX} printable characters"
+        )
     verb = message.get("tipo")
     kind = VERBS.get(verb) if type(verb) is str else None
     if kind is None:
-        return Heard(transaction_id, encoding, None, "tipo must be a chat request type")
-    return Heard(transaction_id, encoding, *_request_of(kind, message))
+        return DecodedRequest(transaction_id, encoding, None, "tipo must be a chat request type")
+    return DecodedRequest(transaction_id, encoding, *_request_of(kind, message))
 
 
 def _request_of(kind: type[Any], message: Mapping[str, Any]) -> tuple[Any, str]:
@@ -306,7 +308,7 @@ def said(payload: bytes) -> Mapping[str, Any]:
     """Decode a reply or event. Return an empty mapping if the payload is malformed."""
     try:
         [message] = parse(payload).items
-    except (Unreadable, ValueError):
+    except (UnreadablePayload, ValueError):
         return {}
     return message if type(message) is dict else {}
 

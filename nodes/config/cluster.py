@@ -84,7 +84,7 @@ class ConfigError(EsError):
 
 
 @dataclass(frozen=True, slots=True)
-class Timing:
+class TimingConfig:
     """Protocol intervals and timeouts in milliseconds, except `hb_liveness`, which counts heartbeats.
 
     The defaults suit a single host or a LAN (docs/replication.md). Safety never depends on these values; availability
@@ -127,9 +127,9 @@ class Timing:
             raise ConfigError(f"timing.{lesser}", why, (f"timing.{greater}",))
 
 
-PROFILES: Mapping[str, Timing] = {
-    "default": Timing(),
-    "slow": Timing(
+PROFILES: Mapping[str, TimingConfig] = {
+    "default": TimingConfig(),
+    "slow": TimingConfig(
         beacon_ms=100, lease_ms=800, stall_ms=800, shrink_ms=1_000, grace_ms=1_500, hb_interval_ms=100, hb_liveness=12
     ),
 }
@@ -137,7 +137,7 @@ PROFILES: Mapping[str, Timing] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class RateLimits:
     """Per-key limits in each process: sustained request rate, burst size, and requests in flight.
 
     If security is disabled, they apply per connection. Raises ConfigError for values out of range. The defaults exceed
@@ -195,7 +195,7 @@ class FacultyConfig:
 
 
 @dataclass(frozen=True, slots=True)
-class PartConfig:
+class ServiceConfig:
     """Configuration of an application's auxiliary service: its endpoints and optional data directory.
 
     A `standby` service is started only to replace another one.
@@ -231,7 +231,7 @@ class ClusterConfig:
     security: str
     keys: Path
     preferred: str
-    timing: Timing
+    timing: TimingConfig
     servers: tuple[ServerConfig, ...]
     witness: WitnessConfig
     faculties: tuple[FacultyConfig, ...]
@@ -239,11 +239,11 @@ class ClusterConfig:
     workers_for: str = "lbb"
     catalog: Path | None = None
     base_port: int | None = None
-    limits: Limits = field(default_factory=Limits)
+    limits: RateLimits = field(default_factory=RateLimits)
     terms: tuple[str, ...] | None = None
     web: WebConfig = field(default_factory=WebConfig)
     application: str = ROOMS
-    parts: tuple[PartConfig, ...] = ()
+    parts: tuple[ServiceConfig, ...] = ()
     time_zone: str | None = None
     engine: EngineConfig | None = None
 
@@ -298,7 +298,7 @@ class ClusterConfig:
         ids = ", ".join(str(faculty.id) for faculty in self.faculties)
         raise ConfigError("faculties", f"there is no faculty {faculty_id} (known: {ids or 'none'})")
 
-    def part(self, name: str) -> PartConfig:
+    def part(self, name: str) -> ServiceConfig:
         """Return the auxiliary service with this name. Raises ConfigError if there is none."""
         for part in self.parts:
             if part.name == name:
@@ -458,7 +458,7 @@ def one_host(
     faculties: int = 10,
     base_port: int | None = None,
     pattern: str | None = None,
-    timing: Timing | None = None,
+    timing: TimingConfig | None = None,
     names: Mapping[int, FacultyName] | None = None,
     servers: int = SERVERS_MIN,
 ) -> ClusterConfig:

@@ -24,10 +24,10 @@ from nodes.config.cluster import (
     ConfigError,
     FacultyConfig,
     FacultyName,
-    Limits,
-    PartConfig,
+    RateLimits,
     ServerConfig,
-    Timing,
+    ServiceConfig,
+    TimingConfig,
     WitnessConfig,
     default_faculty,
     default_server,
@@ -323,7 +323,7 @@ def _web(value: object, root: Path) -> WebConfig:
     return WebConfig(**given | ({"socket": root / given["socket"]} if "socket" in given else {}))
 
 
-def _timing(layers: list[_ConfigLayer]) -> Timing:
+def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
     """Merge the timing settings. A layer's profile resets all values, and its individual settings then apply."""
     values = asdict(PROFILES["default"])
     for layer in layers:
@@ -331,14 +331,14 @@ def _timing(layers: list[_ConfigLayer]) -> Timing:
         if "profile" in checked:
             values = asdict(PROFILES[checked.pop("profile")])
         values |= checked
-    return Timing(**values)
+    return TimingConfig(**values)
 
 
-def _limits(layers: list[_ConfigLayer]) -> Limits:
+def _limits(layers: list[_ConfigLayer]) -> RateLimits:
     values: dict[str, Any] = {}
     for layer in layers:
         values |= checked_table(layer.tree.get("limits", {}), "limits.", LIMITS)
-    return Limits(**values)
+    return RateLimits(**values)
 
 
 def _tables(value: object, key: str) -> list[Any]:
@@ -381,14 +381,14 @@ def _faculties(
     return tuple(faculties)
 
 
-def _parts(value: object, root: Path) -> tuple[PartConfig, ...]:
+def _parts(value: object, root: Path) -> tuple[ServiceConfig, ...]:
     parts = []
     for i, table in enumerate(_tables(value, "parts")):
         given = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
         for key in ("name", "endpoint", "http"):
             if key not in given:
                 raise ConfigError(f"parts[{i}].{key}", "is missing")
-        parts.append(PartConfig(**given))
+        parts.append(ServiceConfig(**given))
     return tuple(parts)
 
 

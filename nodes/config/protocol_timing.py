@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from es.replication import timing
-from nodes.config.cluster import Timing
+from nodes.config.cluster import TimingConfig
 
 
-def protocol_timing(configured: Timing) -> timing.Timing:
+def protocol_timing(configured: TimingConfig) -> timing.Timing:
     """Return the timing that the replicas and the witness use."""
     return timing.Timing(
         beacon_us=configured.beacon_ms * 1_000,

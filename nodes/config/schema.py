@@ -37,7 +37,7 @@ SHOWN_CHARS_MAX = 80
 Check = Callable[[object], Any]
 
 
-class Key(NamedTuple):
+class ConfigKey(NamedTuple):
     """A configuration key: its validator, and the manual's text for its allowed values and its meaning."""
 
     check: Check
@@ -199,69 +199,69 @@ def _either(choices: Iterable[str]) -> str:
     return ", ".join(f"`{choice}`" for choice in choices)
 
 
-def _zmq(means: str) -> Key:
-    return Key(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", means)
+def _zmq(means: str) -> ConfigKey:
+    return ConfigKey(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", means)
 
 
-def _http(means: str) -> Key:
-    return Key(_endpoint("http", f"http://{HOST}:9600"), "`http://HOST:PORT`", means)
+def _http(means: str) -> ConfigKey:
+    return ConfigKey(_endpoint("http", f"http://{HOST}:9600"), "`http://HOST:PORT`", means)
 
 
-def _time(means: str) -> Key:
-    return Key(_milliseconds, f"1 to {MILLISECONDS_MAX}", means)
+def _time(means: str) -> ConfigKey:
+    return ConfigKey(_milliseconds, f"1 to {MILLISECONDS_MAX}", means)
 
 
-def _limit(means: str) -> Key:
-    return Key(_integer, f"1 to {LIMIT_MAX}", means)
+def _limit(means: str) -> ConfigKey:
+    return ConfigKey(_integer, f"1 to {LIMIT_MAX}", means)
 
 
 _HTTP = _http("metrics, health and status; plain HTTP without a password")
-TOP_SCALARS: Mapping[str, Key] = {
-    "cluster_id": Key(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
-    "term": Key(_string, _TEXT, "the default term, for requests that do not name one"),
-    "terms": Key(
+TOP_SCALARS: Mapping[str, ConfigKey] = {
+    "cluster_id": ConfigKey(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
+    "term": ConfigKey(_string, _TEXT, "the default term, for requests that do not name one"),
+    "terms": ConfigKey(
         _terms, f"list of 1 to {TERMS_MAX} names", "the only terms that requests may name; `term` must be one of them"
     ),
-    "security": Key(
+    "security": ConfigKey(
         _one_of(*SECURITY),
         _either(SECURITY),
         "`curve`: every connection is encrypted and needs a key. `none`: neither, and every endpoint must be on this "
         "host. `none-exposed`: neither, and other hosts may reach the endpoints",
     ),
-    "keys": Key(_path, _PATH, "directory of the key files"),
-    "preferred": Key(_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
-    "workers": Key(
+    "keys": ConfigKey(_path, _PATH, "directory of the key files"),
+    "preferred": ConfigKey(_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
+    "workers": ConfigKey(
         _integer, f"1 to {WORKERS_MAX}", "worker processes per server, which decode requests and encode answers"
     ),
-    "workers_for": Key(
+    "workers_for": ConfigKey(
         _one_of(*WORKERS_FOR),
         _either(WORKERS_FOR),
         "which requests go through the workers: only those of the request-reply pattern, or all",
     ),
-    "catalog": Key(
+    "catalog": ConfigKey(
         _path,
         "path of a CSV file or spreadsheet",
         "the [list](lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
         "`building`, `seats`, or equivalent titles",
     ),
-    "time_zone": Key(
+    "time_zone": ConfigKey(
         _time_zone,
         "IANA name, such as `America/Bogota`",
         "the time zone for web pages, tables, explanations and spreadsheets; JSON and CSV use UTC",
     ),
-    "application": Key(
+    "application": ConfigKey(
         _one_of(*APPLICATIONS),
         _either(APPLICATIONS),
         "the application to run: room allocation, or [group messaging](messages.md)",
     ),
-    "base_port": Key(
+    "base_port": ConfigKey(
         _integer,
         f"1 to {PORT_MAX + 1 - BASE_PORTS}",
         f"endpoints that the file does not set get ports from `base_port` to `base_port` + {BASE_PORTS - 1}",
     ),
 }
-TIMING: Mapping[str, Key] = {
-    "profile": Key(
+TIMING: Mapping[str, ConfigKey] = {
+    "profile": ConfigKey(
         _one_of(*PROFILES),
         _either(PROFILES),
         "the preset that supplies the other values; `slow` is for machines that pause",
@@ -272,19 +272,19 @@ TIMING: Mapping[str, Key] = {
     "shrink_ms": _time("how long a primary waits for a backup's acknowledgement before continuing without it"),
     "grace_ms": _time("how long the primary must be silent before a backup may take over"),
     "hb_interval_ms": _time("interval between the primary's heartbeats to the faculties; other servers send fewer"),
-    "hb_liveness": Key(
+    "hb_liveness": ConfigKey(
         _integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"
     ),
     "ack_timeout_ms": _time("how long a proposal holds its rooms; the faculty must answer within this time"),
     "retry_ms": _time("how long a faculty waits for a server's reply before resending a request"),
     "answer_ms": _time("a program gets an answer within this time, `UNKNOWN` if the result is not known by then"),
 }
-LIMITS: Mapping[str, Key] = {
+LIMITS: Mapping[str, ConfigKey] = {
     "requests_per_s": _limit("sustained requests per second"),
     "burst_requests": _limit("maximum burst of requests after an idle period"),
     "in_flight_max": _limit("maximum unanswered requests"),
 }
-SCALARS: Mapping[str, Key] = {
+SCALARS: Mapping[str, ConfigKey] = {
     **{name: key for name, key in TOP_SCALARS.items() if name != "application"},
     **{f"timing.{name}": key for name, key in TIMING.items()},
     **{f"limits.{name}": key for name, key in LIMITS.items()},
@@ -292,25 +292,25 @@ SCALARS: Mapping[str, Key] = {
 WHOLE_NUMBERS = frozenset(name for name, key in SCALARS.items() if key.check in (_integer, _milliseconds))
 """Keys whose values are converted to integers when they are given as text, as in environment variables."""
 
-SERVER: Mapping[str, Key] = {
-    "name": Key(_name, _NAME, "the server's name, as in `aulario server NAME`; required"),
+SERVER: Mapping[str, ConfigKey] = {
+    "name": ConfigKey(_name, _NAME, "the server's name, as in `aulario server NAME`; required"),
     "requests": _zmq("receives requests from faculties and operators"),
     "heartbeats": _zmq("publishes heartbeats to faculties"),
     "batches": _zmq("publishes new log events to the other servers"),
     "beacons": _zmq("publishes the primary's beacons to the other servers"),
     "repair": _zmq("receives acknowledgements and repair requests from the other servers"),
     "http": _HTTP,
-    "data": Key(_path, _PATH, "directory of the log"),
+    "data": ConfigKey(_path, _PATH, "directory of the log"),
 }
-WITNESS: Mapping[str, Key] = {
+WITNESS: Mapping[str, ConfigKey] = {
     "endpoint": _zmq("receives requests from the servers"),
     "http": _HTTP,
-    "data": Key(_path, _PATH, "directory of the register, which records the primary and the in-sync servers"),
+    "data": ConfigKey(_path, _PATH, "directory of the register, which records the primary and the in-sync servers"),
 }
-FACULTY: Mapping[str, Key] = {
-    "id": Key(_integer, f"1 to {ID_MAX}", "the faculty's number, as in `aulario faculty ID`; required"),
-    "name": Key(_string, _TEXT, "the faculty's name"),
-    "pattern": Key(
+FACULTY: Mapping[str, ConfigKey] = {
+    "id": ConfigKey(_integer, f"1 to {ID_MAX}", "the faculty's number, as in `aulario faculty ID`; required"),
+    "name": ConfigKey(_string, _TEXT, "the faculty's name"),
+    "pattern": ConfigKey(
         _one_of(*PATTERNS),
         _either(PATTERNS),
         "how it connects to the servers: `async` sends many requests over one connection; `lbb` is a broker that "
@@ -318,36 +318,36 @@ FACULTY: Mapping[str, Key] = {
     ),
     "endpoint": _zmq("receives requests from the faculty's programs"),
     "http": _HTTP,
-    "data": Key(_path, _PATH, "directory that stores the program ids"),
-    "programs": Key(
+    "data": ConfigKey(_path, _PATH, "directory that stores the program ids"),
+    "programs": ConfigKey(
         _programs,
         f"table of number (1 to {ID_MAX}) or code = name",
         "programs with fixed ids; others are assigned one. `CIT1000 = \"Física\"` is the program *CIT1000 Física*",
     ),
 }
-WEB: Mapping[str, Key] = {
-    "socket": Key(_socket, "path of a Unix socket", "the socket that the university's proxy connects to"),
-    "hosts": Key(_hosts, "list of names", "the host names under which browsers reach the proxy"),
-    "people": Key(
+WEB: Mapping[str, ConfigKey] = {
+    "socket": ConfigKey(_socket, "path of a Unix socket", "the socket that the university's proxy connects to"),
+    "hosts": ConfigKey(_hosts, "list of names", "the host names under which browsers reach the proxy"),
+    "people": ConfigKey(
         _people, "table of name = list of principals",
         "the principals that each signed-in user may act as; all other users have read-only access",
     ),
 }
-ENGINE: Mapping[str, Key] = {
-    "urls": Key(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"),
-    "stream": Key(_stream, _NAME.rpartition(",")[0], "the stream that stores the log; also its subject prefix"),
-    "replicas": Key(_replicas, _either(map(str, ENGINE_REPLICAS)), "how many NATS servers hold the stream"),
-    "credentials": Key(_path, _PATH, "credentials file (`.creds`) of the NATS account"),
-    "ca": Key(_path, _PATH, "CA certificate file for the NATS servers, if the system does not trust their CA"),
+ENGINE: Mapping[str, ConfigKey] = {
+    "urls": ConfigKey(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"),
+    "stream": ConfigKey(_stream, _NAME.rpartition(",")[0], "the stream that stores the log; also its subject prefix"),
+    "replicas": ConfigKey(_replicas, _either(map(str, ENGINE_REPLICAS)), "how many NATS servers hold the stream"),
+    "credentials": ConfigKey(_path, _PATH, "credentials file (`.creds`) of the NATS account"),
+    "ca": ConfigKey(_path, _PATH, "CA certificate file for the NATS servers, if the system does not trust their CA"),
 }
-PART: Mapping[str, Key] = {
-    "name": Key(_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
+PART: Mapping[str, ConfigKey] = {
+    "name": ConfigKey(_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
     "endpoint": _zmq("receives requests; required"),
-    "http": Key(_HTTP.check, _HTTP.values, f"{_HTTP.means}; required"),
-    "data": Key(_path, _PATH, "directory of its data, if it keeps any"),
-    "standby": Key(_flag, "`true`, `false`", "whether it is started only to replace another process"),
+    "http": ConfigKey(_HTTP.check, _HTTP.values, f"{_HTTP.means}; required"),
+    "data": ConfigKey(_path, _PATH, "directory of its data, if it keeps any"),
+    "standby": ConfigKey(_flag, "`true`, `false`", "whether it is started only to replace another process"),
 }
-TOP: Mapping[str, Key | None] = {
+TOP: Mapping[str, ConfigKey | None] = {
     **TOP_SCALARS,
     **dict.fromkeys(("timing", "limits", "servers", "witness", "engine", "faculties", "web", "parts")),
 }
@@ -367,7 +367,7 @@ def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known: Iterable[s
             raise ConfigError(f"{prefix}{name}", f"unknown key{nearest(key, known)}")
 
 
-def checked_table(table: object, prefix: str, keys: Mapping[str, Key]) -> dict[str, Any]:
+def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> dict[str, Any]:
     """Validate a table and return its values. Raises ConfigError for the first invalid one."""
     if not isinstance(table, dict):
         raise ConfigError(prefix.rstrip("."), "must be a table")

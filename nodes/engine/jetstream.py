@@ -1,6 +1,6 @@
-"""A server's connection to the JetStream stream that stores its log, and through NATS to the other servers.
+"""A server's connection to the JetStreamLink stream that stores its log, and through NATS to the other servers.
 
-It replaces `nodes.replication.links.Links` and implements the engine protocol described in `es.engine.replica`. The
+It replaces `nodes.replication.links.PeerLinks` and implements the engine protocol described in `es.engine.replica`. The
 NATS client runs in a background thread.
 """
 
@@ -24,8 +24,8 @@ from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessag
 from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated, pack, sender_of, unpack
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
-from nodes.engine.stream import START, Place, Stream
-from nodes.process.loop import Sources
+from nodes.engine.stream import START, LogStream, StreamPosition
+from nodes.process.loop import PollRegistry
 
 PAUSE_S: Final = 0.02
 TO_ALL: Final = "beacon"
@@ -34,7 +34,7 @@ NO_STREAM: Final = "NATS has no stream {!r}: create it with `aulario engine fill
 Answer = TypeVar("Answer")
 
 
-class JetStream:
+class JetStreamLink:
     """Carry out an `EngineReplica`'s network effects through NATS.
 
     `deliver(message, sender, now)` is called in the server's event loop for each incoming message. The loop ends with
@@ -45,7 +45,7 @@ class JetStream:
         self,
         config: ClusterConfig,
         own: ServerConfig,
-        loop: Sources,
+        loop: PollRegistry,
         replica: EngineReplica,
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
@@ -67,7 +67,7 @@ class JetStream:
         self._inbox: deque[tuple[Message, str] | Exception] = deque()
         self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._loop.register(self._inbox_fd, self._drain_inbox)
-        self._stream = Stream(self._engine, self._name, self._on_error)
+        self._stream = LogStream(self._engine, self._name, self._on_error)
         self._place, self._is_place_verified = START, False
         self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
         self._thread_loop = asyncio.new_event_loop()
@@ -197,7 +197,7 @@ class JetStream:
         place, stamp = self._place, stamp_of(frame.batch)
         is_next = prev_hash_of(frame.batch) == place.hash
         if is_next and await self._retry(self._stream.append, frame.batch, place.position):
-            self._place = Place(place.position + 1, stamp.last_seq, stamp.hash)
+            self._place = StreamPosition(place.position + 1, stamp.last_seq, stamp.hash)
             return Ack(self._cluster_id, frame.sender_epoch, ENGINE, stamp.last_seq, stamp.hash)
         self._is_place_verified = False
         return Outdated(self._cluster_id, frame.sender_epoch)
@@ -211,7 +211,7 @@ class JetStream:
         self._place = place
         if batches:
             stamp = stamp_of(batches[-1])
-            self._place = Place(place.position + len(batches), stamp.last_seq, stamp.hash)
+            self._place = StreamPosition(place.position + len(batches), stamp.last_seq, stamp.hash)
         last_seq = self._place.seq
         return Batches(
             self._cluster_id, fetch.epoch, last_seq, place.seq, place.hash, last_seq + more, tuple(batches)

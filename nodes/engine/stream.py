@@ -36,7 +36,7 @@ OLDEST_VERSION: Final = (2, 12, 3)
 """The minimum NATS server version. Older versions can lose acknowledged messages."""
 
 
-class Place(NamedTuple):
+class StreamPosition(NamedTuple):
     """A position in the stream: message number `position` is the batch with hash `hash` that ends at event `seq`."""
 
     position: int
@@ -44,10 +44,10 @@ class Place(NamedTuple):
     hash: bytes
 
 
-START: Final = Place(0, 0, GENESIS_HASH)
+START: Final = StreamPosition(0, 0, GENESIS_HASH)
 
 
-class Stream:
+class LogStream:
     """A NATS client for the stream that stores the log.
 
     `who` identifies this client in the connection name. `on_error` is called with connection errors. Stream operations
@@ -146,14 +146,14 @@ class Stream:
                 return None
             raise
 
-    async def find(self, seq: int) -> Place:
+    async def find(self, seq: int) -> StreamPosition:
         """Return the position of the last batch that ends at or before event `seq`, or START if there is none."""
         found, high = START, await self.length()
         while found.position < high:
             middle = (found.position + high + 1) // 2
             stamp = stamp_of(await self._at(middle) or b"")
             if stamp.last_seq <= seq:
-                found = Place(middle, stamp.last_seq, stamp.hash)
+                found = StreamPosition(middle, stamp.last_seq, stamp.hash)
             else:
                 high = middle - 1
         return found

@@ -49,7 +49,7 @@ LOCAL = (Principal("operator", "local"), Principal("auditor", "local"))
 """The default principals for commands run on this host."""
 
 
-class Rotated(NamedTuple):
+class KeyRotation(NamedTuple):
     """The result of a key rotation.
 
     public   the new public key
@@ -107,7 +107,7 @@ def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
         return _make(directory, owner, AllowList(directory), let_in=let_in)
 
 
-def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> Rotated:
+def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRotation:
     """Replace a principal's keys, even damaged ones, and allow the new key. Raises KeysError or OSError.
 
     The old key is revoked unless `keep_old` is set, in which case copies of it on other hosts keep working.
@@ -117,7 +117,7 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> Rotated
         public = _make(directory, owner, AllowList(directory))
         ended = () if keep_old or former is None else remove_allowed(directory, owner, former)
         others = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
-        return Rotated(public, former, ended, others)
+        return KeyRotation(public, former, ended, others)
 
 
 def allow_key(directory: Path, public: PublicKeys) -> tuple[str, ...]:

@@ -23,7 +23,7 @@ Changes made within a few milliseconds of each other can get the same timestamp 
 """
 
 
-class FollowedKeys:
+class AllowListWatcher:
     """Keep an allow-list up to date with the files on disk.
 
     `changes` counts the changes to the allowed keys. `revocations` lists the kinds of principal that lost a key, oldest

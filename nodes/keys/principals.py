@@ -31,19 +31,22 @@ class Principal(NamedTuple):
         return f"{self.kind}:{self.name}" if self.name else self.kind
 
 
-class Kind(NamedTuple):
+class PrincipalKind(NamedTuple):
     """A kind of principal: a validator for its names, and its syntax as shown in error messages."""
 
     is_name: Callable[[str], bool]
     form: str
 
 
-Kinds: TypeAlias = Mapping[str, Kind]
+Kinds: TypeAlias = Mapping[str, PrincipalKind]
 
-NODES: Final[Kinds] = {"server": Kind(is_plain, "server:NAME"), "witness": Kind(not_, "witness")}
+NODES: Final[Kinds] = {"server": PrincipalKind(is_plain, "server:NAME"), "witness": PrincipalKind(not_, "witness")}
 """The kinds of process that take part in replication."""
 
-PEOPLE: Final[Kinds] = {"operator": Kind(is_plain, "operator:NAME"), "auditor": Kind(is_plain, "auditor:NAME")}
+PEOPLE: Final[Kinds] = {
+    "operator": PrincipalKind(is_plain, "operator:NAME"),
+    "auditor": PrincipalKind(is_plain, "auditor:NAME"),
+}
 """The kinds of user who run commands."""
 
 _BUILT_IN: Final[Kinds] = {**NODES, **PEOPLE}
@@ -75,7 +78,7 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
     kind, colon, name = text.partition(":")
     known = (kinds or _BUILT_IN).get(kind)
     if known is None and kinds is None and kind.isascii() and kind.isalpha() and kind.islower():
-        known = Kind(_is_any_name, f"{kind}:NAME")
+        known = PrincipalKind(_is_any_name, f"{kind}:NAME")
     if known is None:
         raise ValueError(f"{text!r} is not a principal: it must start with one of {', '.join(kinds or _BUILT_IN)}")
     if bool(colon) != bool(name) or not known.is_name(name):

@@ -77,7 +77,7 @@ def registry_of(*collectors: Collector) -> CollectorRegistry:
     return registry
 
 
-class Exporter:
+class HttpExporter:
     """Serve one process's HTTP endpoints from construction until `close`.
 
     The callbacks run in the exporter's threads, so they must only read:
@@ -190,7 +190,7 @@ class _LimitedRequest(io.RawIOBase):
         return count
 
 
-def _handler_of(exporter: Exporter) -> type[BaseHTTPRequestHandler]:
+def _handler_of(exporter: HttpExporter) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
         """Handle one request per connection."""
 

@@ -55,7 +55,7 @@ def read_clock() -> ClockReading:
     return ClockReading(time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000, time.time_ns() // 1_000)
 
 
-class Participant(Protocol):
+class LoopParticipant(Protocol):
     """The object that an event loop calls at the end of each iteration."""
 
     def deadline(self) -> float | None:
@@ -67,7 +67,7 @@ class Participant(Protocol):
         ...
 
 
-class Sources(Protocol):
+class PollRegistry(Protocol):
     """The part of the event loop's interface that is needed to register sockets and file descriptors."""
 
     clock: Callable[[], ClockReading]
@@ -132,7 +132,7 @@ class Loop:
             for sockets in (self._events, self._sent_to, self._again):
                 sockets.pop(source, None)
 
-    def run(self, participant: Participant) -> None:
+    def run(self, participant: LoopParticipant) -> None:
         """Run until `stop` is called.
 
         An exception in a callback propagates and ends the process. It is logged first, unless it is an EsError or a
@@ -150,7 +150,7 @@ class Loop:
                 logger().error("exiting after an unexpected error", error=repr(error), exc_info=True)
             raise
 
-    def turn(self, participant: Participant) -> None:
+    def turn(self, participant: LoopParticipant) -> None:
         """Run one iteration: wait for a source or the deadline, run the callbacks, then call `on_turn`."""
         due_us, timeout_ms = participant.deadline(), POLL_MS_MAX
         if due_us is not None and due_us < (now_us := self.clock().boot_us) + POLL_MS_MAX * 1_000:
@@ -261,7 +261,7 @@ def drain(socket: Socket, messages_max: int = DRAIN_MESSAGES_MAX) -> list[list[b
 
 
 def run_process(
-    loop: Loop, participant: Participant, *closers: Callable[[], None], is_ready: bool = True
+    loop: Loop, participant: LoopParticipant, *closers: Callable[[], None], is_ready: bool = True
 ) -> None:
     """Run a process's main loop until it is stopped, then call the `closers` in order, even after an error.
 

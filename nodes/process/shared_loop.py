@@ -11,11 +11,11 @@ from math import inf
 
 from es.replication.instant import ClockReading
 from nodes.process.logs import set_log_node
-from nodes.process.loop import Loop, Participant, Socket
+from nodes.process.loop import Loop, LoopParticipant, Socket
 
 
-class LoopPart:
-    """One participant's view of a shared loop (nodes.process.loop.Sources). It tags log lines with `name`."""
+class SharedLoopView:
+    """One participant's view of a shared loop (nodes.process.loop.PollRegistry). It tags log lines with `name`."""
 
     def __init__(self, loop: Loop, name: str) -> None:
         self.clock = loop.clock
@@ -47,7 +47,7 @@ class LoopPart:
 class SharedLoopParticipant:
     """Combine several participants into one, running each only when it has work."""
 
-    def __init__(self, participants: Sequence[tuple[LoopPart, Participant]]) -> None:
+    def __init__(self, participants: Sequence[tuple[SharedLoopView, LoopParticipant]]) -> None:
         self._participants = participants
         self._due_us: list[float] = [0] * len(participants)
 

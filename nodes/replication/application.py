@@ -20,13 +20,14 @@ from es.replication.fold import Fold
 from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from nodes.process.loop import Loop
-from nodes.transport.door import Door
-from nodes.transport.roles import Roles
+from nodes.transport.door import Listener
+from nodes.transport.roles import RolePermissions
 from nodes.transport.sockets import Context
 
 
-class Runtime(NamedTuple):
-    """The server's resources for a `Front`: the replica to submit requests to, the event loop and the ZeroMQ context.
+class FrontendContext(NamedTuple):
+    """The server's resources for an `ApplicationFrontend`: the replica to submit requests to, the event loop and the
+    ZeroMQ context.
     """
 
     replica: Replica
@@ -34,14 +35,14 @@ class Runtime(NamedTuple):
     context: Context
 
 
-class Front:
+class ApplicationFrontend:
     """The base class of an application's client-facing code. Each server process has one instance.
 
     Implement `on_ready` to submit client requests to the replica and `on_answers` to send the replies; the other
     methods are optional. All methods except `status` and `ignored` run in the event loop, and none may block.
     """
 
-    door: Door
+    door: Listener
     """The listening socket for clients. The server replaces it when the process's keys change."""
 
     metrics: Sequence[Collector] = ()
@@ -95,8 +96,8 @@ class Application(NamedTuple):
     """
 
     machine: Machine
-    front: Callable[[Runtime], Front]
-    roles: Roles
+    front: Callable[[FrontendContext], ApplicationFrontend]
+    roles: RolePermissions
     read_models: Sequence[Projection] = ()
 
     def projections(self) -> Sequence[Projection]:

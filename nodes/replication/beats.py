@@ -22,7 +22,7 @@ _SERVERS_MAX: Final = 16
 _NUMBER_MAX: Final = (1 << 63) - 1
 
 
-class Beat(NamedTuple):
+class ServerHeartbeat(NamedTuple):
     """The status that a server publishes in a heartbeat.
 
     `role` is `primary` or `backup`, and `requests` is the endpoint of its ROUTER socket. `waits_for` explains why the
@@ -43,7 +43,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
 @lru_cache(maxsize=1)
-def encode_node_beat(beat: Beat) -> bytes:
+def encode_node_beat(beat: ServerHeartbeat) -> bytes:
     """Encode a `NODE` heartbeat. The result is cached, because most heartbeats equal the previous one."""
     fields = beat._asdict()
     if beat.waits_for is None:
@@ -51,7 +51,7 @@ def encode_node_beat(beat: Beat) -> bytes:
     return NODE_TOPIC + _to_json(fields).encode()
 
 
-def encode_alive_beat(beat: Beat, *, is_central: bool) -> bytes:
+def encode_alive_beat(beat: ServerHeartbeat, *, is_central: bool) -> bytes:
     """Encode the active server's heartbeat for older subscribers.
 
     `is_central` is true for the node configured as the central server, regardless of its current role.
@@ -67,7 +67,7 @@ def encode_alive_beat(beat: Beat, *, is_central: bool) -> bytes:
     return f"HB_ALIVE:{'PRIMARY' if is_central else 'BACKUP'} {_to_json(fields)}".encode()
 
 
-def decode_node_beat(frame: bytes) -> Beat | None:
+def decode_node_beat(frame: bytes) -> ServerHeartbeat | None:
     """Decode a `NODE` heartbeat, or return None if the frame is not a valid one. Never raises."""
     if len(frame) > BEAT_BYTES_MAX or not frame.startswith(NODE_TOPIC):
         return None
@@ -75,11 +75,11 @@ def decode_node_beat(frame: bytes) -> Beat | None:
 
 
 @lru_cache(maxsize=BEATS_KEPT)
-def _parse_beat(frame: bytes) -> Beat | None:
+def _parse_beat(frame: bytes) -> ServerHeartbeat | None:
     """Parse a heartbeat. The result is cached, because all faculties in a process receive the same frames."""
     try:
         fields = json.loads(frame[len(NODE_TOPIC) :].decode())
-        beat = Beat(
+        beat = ServerHeartbeat(
             _text(fields["node"]),
             _text(fields["role"]),
             _number(fields["epoch"]),

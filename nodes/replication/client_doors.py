@@ -10,22 +10,22 @@ import zmq
 from es.replication.instant import ClockReading
 from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
-from nodes.replication.application import Front
-from nodes.replication.heartbeats import Heartbeats
+from nodes.replication.application import ApplicationFrontend
+from nodes.replication.heartbeats import HeartbeatSchedule
 from nodes.transport import roles, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.door import PEER_FULL, Door
+from nodes.transport.door import PEER_FULL, Listener
 from nodes.transport.sockets import Context
 
 
-class ClientDoors:
-    """Open both client sockets, pass incoming requests to the `Front`, and publish heartbeats."""
+class ClientSockets:
+    """Open both client sockets, pass incoming requests to the `ApplicationFrontend`, and publish heartbeats."""
 
     def __init__(
         self,
         own: ServerConfig,
-        front: Front,
-        heartbeats: Heartbeats,
+        front: ApplicationFrontend,
+        heartbeats: HeartbeatSchedule,
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
@@ -36,14 +36,14 @@ class ClientDoors:
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
-        self._doors: list[Door] = []
+        self._doors: list[Listener] = []
         self.ignored = Counter({PEER_FULL: 0})
         self.open()
 
     def open(self) -> None:
         """Bind both sockets. May be called again after `close`."""
         context, own, security = self._context, self._own, self._authenticator.security
-        door = partial(Door, authenticator=self._authenticator, loop=self._loop, context=context)
+        door = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
         self._beats = door(roles.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
         self._doors.append(self._beats)
         requests = sockets.request_router(context, own.requests, security)

@@ -159,7 +159,7 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
     return None
 
 
-class Rebuilt(NamedTuple):
+class RegisterRebuildResult(NamedTuple):
     """The result of `rebuild_witness`.
 
     `is_anew` is true if a new register was written. `absent` names the servers that have no directory on this machine,
@@ -193,7 +193,7 @@ def known_servers(witness_data: Path) -> list[str]:
     return sorted(path.name for path in (witness_data / KNOWN).iterdir())
 
 
-def rebuild_witness(config: ClusterConfig) -> Rebuilt:
+def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     """Rebuild the witness's register from the servers' copies if it is missing, damaged or older than theirs (R10).
 
     An existing register is moved aside, or left unchanged if it is the newest one available. Every server that may have
@@ -215,7 +215,7 @@ def rebuild_witness(config: ClusterConfig) -> Rebuilt:
         newest = newest_known(here.values())
         if stored is not None and (newest is None or stored.epoch > newest.epoch or stored == newest):
             _delete_known(config)
-            return Rebuilt(False, absent)
+            return RegisterRebuildResult(False, absent)
         if newest is None:
             raise RegisterMissing(
                 "cannot determine the last primary: no server on this machine has a copy of the register"
@@ -231,7 +231,7 @@ def rebuild_witness(config: ClusterConfig) -> Rebuilt:
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
         register_file.create(path, register.pack())
         _delete_known(config)
-        return Rebuilt(True, absent)
+        return RegisterRebuildResult(True, absent)
     finally:
         lock.release()
 

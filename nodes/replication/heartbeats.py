@@ -7,13 +7,13 @@ from typing import Final
 from es.names import TEXT_CHARS_MAX
 from es.replication.instant import ClockReading
 from es.replication.replica import Replica
-from nodes.replication.beats import Beat, encode_alive_beat, encode_node_beat
+from nodes.replication.beats import ServerHeartbeat, encode_alive_beat, encode_node_beat
 
 ALIVE_US: Final = 1_000_000
 """The interval of `HB_ALIVE` heartbeats for older subscribers."""
 
 
-class Heartbeats:
+class HeartbeatSchedule:
     """Produce a server's heartbeats: every `interval_us` while it is active, otherwise every `passive_us`.
 
     `requests` is the endpoint of its ROUTER socket. `is_central` is true for the node configured as the central server.
@@ -58,11 +58,11 @@ class Heartbeats:
             frames.append(encode_alive_beat(beat, is_central=self._is_central))
         return frames
 
-    def _beat(self, now: ClockReading) -> Beat:
+    def _beat(self, now: ClockReading) -> ServerHeartbeat:
         replica = self._replica
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"
         in_sync = tuple(member.node for member in register.in_sync) if register is not None else ()
         seq, why = node.chain.head.seq, replica.waits_for(now)
         waits_for = None if why is None else why[:TEXT_CHARS_MAX]
-        return Beat(self._name, role, node.epoch, seq, replica.active, self._requests, in_sync, waits_for)
+        return ServerHeartbeat(self._name, role, node.epoch, seq, replica.active, self._requests, in_sync, waits_for)

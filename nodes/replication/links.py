@@ -35,8 +35,8 @@ from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
 from nodes.transport import roles, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.calls import Calls
-from nodes.transport.door import PEER_FULL, PEER_GONE, Door, Session
+from nodes.transport.calls import Reconnector
+from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.refusals import IDENTITY
 from nodes.transport.sockets import Context, Socket
 
@@ -46,7 +46,7 @@ TO_FOLLOWER: Final = (Batches, Mismatch, RolledBack)
 LINK_WHYS: Final = ("malformed", "link full", PEER_GONE, "bad frames", "not its own", "called again")
 
 
-class Links:
+class PeerLinks:
     """Send and receive all messages between this server, its peers and the witness.
 
     Incoming messages go to `deliver(message, sender, now)`. The sender is a server's name or WITNESS; it is empty if
@@ -69,12 +69,12 @@ class Links:
         self._authenticator = authenticator
         self._deliver = deliver
         self.ignored: Counter[str] = Counter(dict.fromkeys(LINK_WHYS, 0))
-        self._followers: dict[str, Session] = {}
+        self._followers: dict[str, PeerSession] = {}
         self._names = {server.name for server in config.servers}
-        self._calls = Calls(loop, context)
+        self._calls = Reconnector(loop, context)
         self._peers: dict[str, Socket] = {}
         self._sources: list[Socket] = []
-        self._doors: list[Door] = []
+        self._doors: list[Listener] = []
         self.open()
 
     def open(self) -> None:
@@ -94,8 +94,8 @@ class Links:
                 self._watch(sockets.batch_sub(context, other.batches, peer, security), roles.BATCHES, peer)
                 self._watch(sockets.beacon_sub(context, other.beacons, peer, security), roles.BEACONS, peer)
 
-    def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Door:
-        door = Door(name, bound, self._authenticator, self._loop, self._context, on_ready)
+    def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Listener:
+        door = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
         self._doors.append(door)
         return door
 
@@ -177,7 +177,7 @@ class Links:
             sender = session.peer.principal.name if session.peer is not None else sender_of(message) or ""
             self._deliver(message, sender, now)
 
-    def _remember(self, session: Session, message: Message) -> None:
+    def _remember(self, session: PeerSession, message: Message) -> None:
         """Remember the connection on which a follower last sent a message, so that replies can use it."""
         if not isinstance(message, Ack | BeaconAck | Fetch) or message.cluster_id != self._config.cluster_id:
             return

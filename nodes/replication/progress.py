@@ -12,7 +12,7 @@ from nodes.process.notify import notify
 EVERY_US: Final = 5_000_000
 
 
-class Progress:
+class ProgressLogger:
     """Report a replica's progress every EVERY_US, and notify systemd once it has replayed its log."""
 
     def __init__(self, replica: Replica, now: ClockReading) -> None:

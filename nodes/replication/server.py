@@ -1,7 +1,7 @@
 """The server process, which acts as primary or backup as the protocol decides.
 
     other servers, witness ──── Links ──┐                        ┌─→ LogWriter   write to disk
-    clients ── ClientDoors ──── Front ──┼─→ Replica ─→ effects ──┼─→ Links       send to peers
+    clients ── ClientSockets ──── Front ──┼─→ Replica ─→ effects ──┼─→ Links       send to peers
     the disk ────────────── LogWriter ──┘                        └─→ Front       answer clients
 
 The replica (es.replication.replica) makes all decisions and does no I/O. `Server` feeds it inputs and carries out the
@@ -36,21 +36,21 @@ from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
 from nodes.keys.signing_keys import SigningKeys
-from nodes.process.exporter import Exporter, registry_of
+from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
-from nodes.replication.application import Application, Runtime
-from nodes.replication.checkpoints.issuer import Checkpoints, how_to_refill
-from nodes.replication.client_doors import ClientDoors
+from nodes.replication.application import Application, FrontendContext
+from nodes.replication.checkpoints.issuer import CheckpointIssuer, how_to_refill
+from nodes.replication.client_doors import ClientSockets
 from nodes.replication.digests.metrics import DigestMetrics
 from nodes.replication.digests.server import StateDigests
-from nodes.replication.heartbeats import Heartbeats
-from nodes.replication.links import Links
+from nodes.replication.heartbeats import HeartbeatSchedule
+from nodes.replication.links import PeerLinks
 from nodes.replication.log_writer import LogWriter
 from nodes.replication.metrics import KernelMetrics
-from nodes.replication.progress import Progress
+from nodes.replication.progress import ProgressLogger
 from nodes.replication.server_status import ServerStatus
-from nodes.replication.snapshots.server import Snapshots
+from nodes.replication.snapshots.server import SnapshotManager
 from nodes.transport import roles, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_bounds import connection_limits
@@ -58,13 +58,13 @@ from nodes.transport.curve import security_of
 from nodes.transport.reopening import reopen
 
 if TYPE_CHECKING:
-    from nodes.engine.jetstream import JetStream
+    from nodes.engine.jetstream import JetStreamLink
 
 DOORS: Final = (roles.REQUESTS, roles.HEARTBEATS, roles.BATCHES, roles.BEACONS, roles.REPAIR)
 
 
 class Server:
-    """Connect a replica to the network, the disk and the application. A `Participant` of the event loop."""
+    """Connect a replica to the network, the disk and the application. A `LoopParticipant` of the event loop."""
 
     def __init__(
         self,
@@ -72,7 +72,7 @@ class Server:
         own: ServerConfig,
         log: EventLog,
         application: Application,
-        snapshots: Snapshots,
+        snapshots: SnapshotManager,
         keys: SigningKeys,
         loop: Loop,
         context: sockets.Context,
@@ -82,26 +82,26 @@ class Server:
         self._own = own
         self._loop = loop
         self._authenticator = authenticator
-        self._checkpoints = Checkpoints(config, own, log, keys)
+        self._checkpoints = CheckpointIssuer(config, own, log, keys)
         self._snapshots = snapshots
         begun = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
-        self._links: Links | JetStream
+        self._links: PeerLinks | JetStreamLink
         if config.engine is None:
             self.replica = Replica(*begun)
-            self._links = Links(config, own, loop, context, authenticator, self._on_message)
+            self._links = PeerLinks(config, own, loop, context, authenticator, self._on_message)
         else:
             from es.engine.replica import EngineReplica
-            from nodes.engine.jetstream import JetStream
+            from nodes.engine.jetstream import JetStreamLink
 
             replica = EngineReplica(*begun, rank=config.rank(own), copies=config.engine.replicas // 2 + 1)
-            self.replica, self._links = replica, JetStream(config, own, loop, replica, self._on_message)
+            self.replica, self._links = replica, JetStreamLink(config, own, loop, replica, self._on_message)
         self.metrics = KernelMetrics(own.name, self.replica, log.bytes_used, own.data, now)
         self._digests = StateDigests(self.replica.node, [server.name for server in config.servers])
         self.digest_metrics = DigestMetrics(own.name, self._digests)
         self._writer = LogWriter(log, own.data / "quarantine", self.metrics.observe_fsync)
-        self.front = application.front(Runtime(self.replica, loop, context))
+        self.front = application.front(FrontendContext(self.replica, loop, context))
         interval_us = config.timing.hb_interval_ms * 1_000
-        self._heartbeats = Heartbeats(
+        self._heartbeats = HeartbeatSchedule(
             own.name,
             own.requests,
             self.replica,
@@ -110,13 +110,13 @@ class Server:
             passive_us=max(config.timing.hb_liveness // 2, 1) * interval_us,
         )
         self._replica_due_us = now.boot_us
-        self._progress = Progress(self.replica, now)
+        self._progress = ProgressLogger(self.replica, now)
         self._is_ending = False
         self.status = ServerStatus(
             config, own, self.replica, self._checkpoints, self._digests, self.front, authenticator
         )
         loop.register(self._writer.ready_fd, self._on_written)
-        self._clients = ClientDoors(own, self.front, self._heartbeats, loop, context, authenticator)
+        self._clients = ClientSockets(own, self.front, self._heartbeats, loop, context, authenticator)
         parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper, self._digests)
         self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
 
@@ -250,7 +250,7 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     """
     own = config.server(name)
     keys = SigningKeys(config.keys, name)
-    snapshots = Snapshots(config, own, application, keys)
+    snapshots = SnapshotManager(config, own, application, keys)
     log = snapshots.open_log()
     security = security_of(config, principals.server(name))
     loop, context = Loop(), sockets.context()
@@ -260,7 +260,7 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     loop.on_signal(signal.SIGTERM, server.end)
     loop.on_signal(signal.SIGUSR1, server.leave)
-    exporter = Exporter(
+    exporter = HttpExporter(
         host,
         port,
         status=server.status.describe,

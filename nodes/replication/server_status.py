@@ -8,8 +8,8 @@ from typing import Any
 from es.replication.replica import Replica
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.process.loop import read_clock
-from nodes.replication.application import Front
-from nodes.replication.checkpoints.issuer import Checkpoints
+from nodes.replication.application import ApplicationFrontend
+from nodes.replication.checkpoints.issuer import CheckpointIssuer
 from nodes.replication.digests.server import StateDigests
 from nodes.transport.authenticator import Authenticator
 
@@ -22,9 +22,9 @@ class ServerStatus:
         config: ClusterConfig,
         own: ServerConfig,
         replica: Replica,
-        checkpoints: Checkpoints,
+        checkpoints: CheckpointIssuer,
         digests: StateDigests,
-        front: Front,
+        front: ApplicationFrontend,
         authenticator: Authenticator,
     ) -> None:
         self._config = config

@@ -19,7 +19,7 @@ from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witnes
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
-from nodes.process.exporter import Exporter, registry_of
+from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication import register_file
@@ -30,7 +30,7 @@ from nodes.transport import roles, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_bounds import connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.door import PEER_FULL, PEER_GONE, Door, Session
+from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.refusals import IDENTITY
 from nodes.transport.reopening import reopen
 
@@ -42,7 +42,8 @@ MISSING: Final = (
 
 
 class WitnessShell(Collector):
-    """Connect the witness protocol to its socket and register file. Also a loop `Participant` and a metrics collector.
+    """Connect the witness protocol to its socket and register file. Also a loop `LoopParticipant` and a metrics
+    collector.
     """
 
     def __init__(
@@ -64,7 +65,7 @@ class WitnessShell(Collector):
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
-        self._door: Door | None = None
+        self._door: Listener | None = None
         self._open()
 
     def deadline(self) -> int | None:
@@ -93,7 +94,7 @@ class WitnessShell(Collector):
 
     def _open(self) -> None:
         router = sockets.witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
-        self._door = Door(roles.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready)
+        self._door = Listener(roles.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready)
 
     def _on_ready(self, _: ClockReading) -> None:
         assert self._door is not None
@@ -117,7 +118,7 @@ class WitnessShell(Collector):
             for effect in self.core.step(message, now.boot_us):
                 self._carry_out(effect, session)
 
-    def _carry_out(self, effect: WitnessEffect, session: Session) -> None:
+    def _carry_out(self, effect: WitnessEffect, session: PeerSession) -> None:
         match effect:
             case SaveRegister(register):
                 register_file.save(self._path, register.pack())
@@ -132,7 +133,7 @@ class WitnessShell(Collector):
             case Halt(_, sentence):
                 raise Halted(f"{self._path}: {sentence}")
 
-    def _reply(self, session: Session, payload: bytes) -> None:
+    def _reply(self, session: PeerSession, payload: bytes) -> None:
         assert self._door is not None
         if self._door.send(session, payload) in (PEER_GONE, PEER_FULL):
             self.undelivered += 1
@@ -185,7 +186,7 @@ def run(config: ClusterConfig) -> None:
     shell = WitnessShell(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
-    exporter = Exporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
+    exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
     logger().info("witness started", endpoint=config.witness.endpoint, epoch=shell.status()["epoch"])
     run_process(loop, shell, exporter.close, shell.close, authenticator.close, loop.close, context.term, lock.release)
     logger().info("witness stopped")

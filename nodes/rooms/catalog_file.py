@@ -40,14 +40,14 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
     if path is None:
         return default_catalog()
     # Imported lazily: the importer would double the import time of most commands.
-    from nodes.rooms.lists.remarks import ListInvalid
+    from nodes.rooms.lists.remarks import InvalidImportFile
     from nodes.rooms.lists.rooms import read_rooms
 
     try:
         rooms = read_rooms(path.read_bytes(), faculties=faculties)
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         undecoded = "" if invalid.guessed_at is None else f"; {path}:{invalid.guessed_at}: not UTF-8"
         raise ConfigError("catalog", f"{path}: {invalid}{undecoded}") from None
     if rooms.catalog is None:

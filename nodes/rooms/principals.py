@@ -11,7 +11,7 @@ from typing import Final
 
 from es.names import ID_MAX
 from nodes.keys import principals
-from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kind, Kinds, Principal, server
+from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
 __all__ = ["KINDS", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server"]
 
@@ -51,7 +51,7 @@ def _is_program(name: str) -> bool:
 
 KINDS: Final[Kinds] = {
     **NODES,
-    "faculty": Kind(_is_id, "faculty:ID"),
-    "program": Kind(_is_program, "program:FACULTY/ID or program:FACULTY/*"),
+    "faculty": PrincipalKind(_is_id, "faculty:ID"),
+    "program": PrincipalKind(_is_program, "program:FACULTY/ID or program:FACULTY/*"),
     **PEOPLE,
 }

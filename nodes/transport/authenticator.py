@@ -17,20 +17,20 @@ from nodes.keys.followed_keys import CHECK_US
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import fingerprint_of
 from nodes.process.logs import logger
-from nodes.process.loop import Sources, read_clock
+from nodes.process.loop import PollRegistry, read_clock
 from nodes.transport.connection_bounds import ConnectionLimits, wanted_limits
-from nodes.transport.curve import Curve, Open
-from nodes.transport.gate import Gate
-from nodes.transport.inbound_bounds import ENDED_MAX, Ended, Watched
-from nodes.transport.refusals import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, Refusals
-from nodes.transport.roles import Roles, is_configured
+from nodes.transport.curve import CurveSecurity, NoSecurity
+from nodes.transport.gate import ZapHandler
+from nodes.transport.inbound_bounds import ENDED_MAX, DroppedConnection, MonitoredListener
+from nodes.transport.refusals import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, RejectionLog
+from nodes.transport.roles import RolePermissions, is_configured
 from nodes.transport.sockets import Context
 
 PEERS_MAX: Final = 10_000
 """Maximum number of entries in the cache of parsed User-Ids."""
 
 
-class Peer(NamedTuple):
+class AuthenticatedPeer(NamedTuple):
     """A principal and the fingerprint of the key it connected with. `str()` returns its User-Id."""
 
     principal: Principal
@@ -40,7 +40,7 @@ class Peer(NamedTuple):
         return f"{self.principal}#{self.key}"
 
 
-class Guarded(Watched, Protocol):
+class AuthenticatedListener(MonitoredListener, Protocol):
     """The interface that an authenticator needs from a listener."""
 
     def end_revoked(self) -> None: ...
@@ -49,7 +49,7 @@ class Guarded(Watched, Protocol):
 class Authenticator:
     """Decide which peers may connect to the listeners of one principal.
 
-    Create one for each principal in a process. With `Open` security, every peer may connect.
+    Create one for each principal in a process. With `NoSecurity` security, every peer may connect.
 
     roles    which kinds of principal may connect to which listener
     limits   connection limits by listener name; None uses the default limits
@@ -58,26 +58,26 @@ class Authenticator:
 
     def __init__(
         self,
-        security: Curve | Open,
-        loop: Sources,
+        security: CurveSecurity | NoSecurity,
+        loop: PollRegistry,
         context: Context,
-        roles: Roles,
+        roles: RolePermissions,
         limits: Mapping[str, ConnectionLimits] | None = None,
-        gate: Gate | None = None,
+        gate: ZapHandler | None = None,
     ) -> None:
         self.security = security
-        self.is_asked = isinstance(security, Curve)
+        self.is_asked = isinstance(security, CurveSecurity)
         """Whether peers must authenticate with a key."""
         self._roles = roles
         self._limits = limits or {}
-        self.refusals = Refusals(roles.table)
-        self._listeners: list[Guarded] = []
-        self._peers: dict[str, Peer] = {}
+        self.refusals = RejectionLog(roles.table)
+        self._listeners: list[AuthenticatedListener] = []
+        self._peers: dict[str, AuthenticatedPeer] = {}
         self._check_us = 0
-        self._ended: deque[Ended] = deque(maxlen=ENDED_MAX)
-        self._gate = gate or Gate(loop, context)
+        self._ended: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
+        self._gate = gate or ZapHandler(loop, context)
         self._owns_gate = gate is None
-        if isinstance(security, Curve):
+        if isinstance(security, CurveSecurity):
             self._gate.ask(security.own, self._user_id_of)
         else:
             logger().warning("NO SECURITY: peers are not authenticated and traffic is not encrypted")
@@ -85,35 +85,35 @@ class Authenticator:
     @property
     def key(self) -> str | None:
         """The fingerprint of this process's own key, or None if security is disabled."""
-        return self.security.fingerprint if isinstance(self.security, Curve) else None
+        return self.security.fingerprint if isinstance(self.security, CurveSecurity) else None
 
     def limits_of(self, door: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
         return self._limits.get(door) or wanted_limits(door)
 
-    def guards(self, door: Guarded) -> None:
+    def guards(self, door: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
         self._listeners.append(door)
         self._gate.inbound.add(door, self._ended)
 
-    def leaves(self, door: Guarded) -> None:
+    def leaves(self, door: AuthenticatedListener) -> None:
         """Unregister a listener that was passed to `guards`."""
         self._gate.inbound.drop(door)
         self._listeners.remove(door)
 
-    def peer_of(self, user_id: str) -> Peer:
+    def peer_of(self, user_id: str) -> AuthenticatedPeer:
         """Return the peer identified by a User-Id that this process assigned."""
         peer = self._peers.get(user_id)
         if peer is None:
             name, _, key = user_id.rpartition("#")
-            peer = Peer(principal(name), key)
+            peer = AuthenticatedPeer(principal(name), key)
             if len(self._peers) < PEERS_MAX:
                 self._peers[user_id] = peer
         return peer
 
-    def is_allowed(self, peer: Peer) -> bool:
+    def is_allowed(self, peer: AuthenticatedPeer) -> bool:
         """Return whether the peer's key is still on the allow-list for its principal."""
-        assert isinstance(self.security, Curve)
+        assert isinstance(self.security, CurveSecurity)
         return self.security.allow_list.is_allowed(peer.principal, peer.key)
 
     def refuse(self, door: str, reason: str, *, address: str, key: str | None = None, why: str = "") -> None:
@@ -136,7 +136,7 @@ class Authenticator:
         while self._ended:
             ended = self._ended.popleft()
             self.refuse(ended.door, OVERRUN, address=ended.address, key=ended.owner if self.is_asked else None)
-        if not isinstance(self.security, Curve):
+        if not isinstance(self.security, CurveSecurity):
             return False
         change = self.security.refresh()
         for listener in self._listeners:
@@ -152,10 +152,10 @@ class Authenticator:
     def _user_id_of(self, listener: str, credential: bytes, address: str, now: ClockReading) -> str | None:
         """Return the User-Id for a connecting peer's key, or record a refusal and return None."""
         key = fingerprint_of(credential)
-        assert isinstance(self.security, Curve)
+        assert isinstance(self.security, CurveSecurity)
         known = self.security.allow_list.principal_of(z85.encode(credential))
         reason = UNKNOWN_KEY if known is None else self._refusal_reason(known, listener)
-        user_id = key if known is None else str(Peer(known, key))
+        user_id = key if known is None else str(AuthenticatedPeer(known, key))
         if reason is None:
             return user_id
         self.refusals.add(listener, reason, now.boot_us, address=address, key=user_id)
@@ -163,7 +163,7 @@ class Authenticator:
 
     def _refusal_reason(self, peer: Principal, listener: str) -> str | None:
         """Return the reason why a peer with an allowed key may not use the listener, or None if it may."""
-        assert isinstance(self.security, Curve)
+        assert isinstance(self.security, CurveSecurity)
         if not self._roles.admits(listener, peer, self.security.own):
             return WRONG_ROLE
         return None if is_configured(peer, self.security.servers) else NOT_CONFIGURED

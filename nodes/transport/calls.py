@@ -15,7 +15,7 @@ import zmq
 
 from es.replication.instant import ClockReading
 from nodes.process.logs import logger
-from nodes.process.loop import Sources, drain
+from nodes.process.loop import PollRegistry, drain
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor
 
 AGAIN_US: Final = 250_000
@@ -35,10 +35,10 @@ class _OutgoingConnection:
     is_logged: bool = False
 
 
-class Calls:
+class Reconnector:
     """Keep the outgoing sockets of one process connected."""
 
-    def __init__(self, loop: Sources, context: Context) -> None:
+    def __init__(self, loop: PollRegistry, context: Context) -> None:
         self._loop = loop
         self._context = context
         self._connections: dict[Socket, _OutgoingConnection] = {}

@@ -99,14 +99,14 @@ def limits_within(descriptors: int, doors: Collection[str], principals: int = 1)
     }
 
 
-class Excess(NamedTuple):
+class ExcessConnection(NamedTuple):
     """A connection that must be closed, and its owner if known."""
 
     fd: int
     owner: str | None
 
 
-class ConnectionBounds:
+class ConnectionLimiter:
     """Count the connections of one listener by file descriptor and enforce its limits.
 
     `accepted` and `heard` return the connections that the caller must close. Those are no longer counted.
@@ -118,24 +118,24 @@ class ConnectionBounds:
         self._owners: dict[int, str] = {}
         self._owned: dict[str, dict[int, None]] = {}
 
-    def accepted(self, fd: int, now_us: int) -> list[Excess]:
+    def accepted(self, fd: int, now_us: int) -> list[ExcessConnection]:
         """Record an accepted connection and return the connections to close."""
         if fd in self._owners:
             return []  # its first message was read before the monitor's event
         self._new[fd] = now_us
-        excess: list[Excess] = []
+        excess: list[ExcessConnection] = []
         while self._new:
             oldest, since_us = next(iter(self._new.items()))
             if now_us - since_us >= NEW_US:
                 excess += self.heard(oldest, SILENT)
             elif len(self._new) > self._limits.new:
                 del self._new[oldest]
-                excess.append(Excess(oldest, None))
+                excess.append(ExcessConnection(oldest, None))
             else:
                 break
         return excess
 
-    def heard(self, fd: int, owner: str) -> list[Excess]:
+    def heard(self, fd: int, owner: str) -> list[ExcessConnection]:
         """Record the owner of a connection that sent a message, and return the connections to close."""
         if self._owners.get(fd) == owner:
             return []
@@ -147,7 +147,7 @@ class ConnectionBounds:
         top_owner = max(self._owned, key=lambda other: len(self._owned[other]))
         newest = next(reversed(self._owned[top_owner]))
         self.ended(newest)
-        return [Excess(newest, top_owner or None)]
+        return [ExcessConnection(newest, top_owner or None)]
 
     def ended(self, fd: int) -> None:
         """Forget a connection that has closed."""

@@ -14,7 +14,7 @@ import zmq
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.followed_keys import FollowedKeys
+from nodes.keys.followed_keys import AllowListWatcher
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_state
@@ -24,8 +24,8 @@ from nodes.transport.gate import domain_of
 CURVE: Final = "curve"
 
 
-class Change(NamedTuple):
-    """The key changes found by `Curve.refresh`.
+class KeyChange(NamedTuple):
+    """The key changes found by `CurveSecurity.refresh`.
 
     is_allow_list   the allow-list changed
     revoked         the kinds of principal that lost a key
@@ -50,7 +50,7 @@ class Security(Protocol):
         ...
 
 
-class Open:
+class NoSecurity:
     """Disabled security: traffic is not encrypted and peers are not authenticated."""
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
@@ -60,14 +60,14 @@ class Open:
         """Leave the socket unchanged."""
 
 
-OPEN: Final = Open()
+OPEN: Final = NoSecurity()
 
 
-class Curve:
+class CurveSecurity:
     """CURVE security with one principal's keys and the allow-list. `refresh` reloads both."""
 
     def __init__(
-        self, directory: Path, own: Principal, servers: Collection[str], known: FollowedKeys | None = None
+        self, directory: Path, own: Principal, servers: Collection[str], known: AllowListWatcher | None = None
     ) -> None:
         """Load the keys of `own` from `directory`, the `keys` setting. Raises KeysError.
 
@@ -80,7 +80,7 @@ class Curve:
         self._secret_state = secret_state(directory, own)
         self._secret = load_secret(directory, own)
         self._secret_problem: str | None = None
-        self._known = known or FollowedKeys(directory)
+        self._known = known or AllowListWatcher(directory)
         self._seen = self._known.changes, len(self._known.revocations)
         self._peer_keys: dict[Principal, bytes | None] = {}
 
@@ -119,7 +119,7 @@ class Curve:
         socket.set(zmq.CURVE_PUBLICKEY, self._secret.curve_public)
         socket.set(zmq.CURVE_SECRETKEY, self._secret.curve_secret)
 
-    def refresh(self) -> Change:
+    def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
         self._known.refresh()
         before, self._seen = self._seen, (self._known.changes, len(self._known.revocations))
@@ -127,7 +127,7 @@ class Curve:
         must_reopen = self._reload_secret(is_changed) or (
             is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
         )
-        return Change(is_changed, revoked, must_reopen)
+        return KeyChange(is_changed, revoked, must_reopen)
 
     def _key_of(self, peer: Principal) -> bytes | None:
         newest = self.allow_list.newest(peer)
@@ -152,11 +152,13 @@ class Curve:
         return is_replaced
 
 
-def security_of(config: ClusterConfig, own: Principal, known: FollowedKeys | None = None) -> Curve | Open:
+def security_of(
+    config: ClusterConfig, own: Principal, known: AllowListWatcher | None = None
+) -> CurveSecurity | NoSecurity:
     """Return the configured security for the principal `own`. Raises KeysError.
 
     `known` is the shared allow-list of a process that hosts several principals.
     """
     if config.security != CURVE:
         return OPEN
-    return Curve(config.keys, own, [server.name for server in config.servers], known)
+    return CurveSecurity(config.keys, own, [server.name for server in config.servers], known)

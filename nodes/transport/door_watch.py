@@ -12,7 +12,7 @@ from zmq.backend import zmq_poll
 from es.replication.instant import ClockReading
 from nodes.process.loop import drain, read_clock
 from nodes.transport import refusals, tcp
-from nodes.transport.connection_bounds import ConnectionBounds, Excess
+from nodes.transport.connection_bounds import ConnectionLimiter, ExcessConnection
 from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, event_of, monitor
 
 
@@ -21,13 +21,13 @@ class _AcceptedConnection(NamedTuple):
     accepted_us: int
 
 
-class Refuse(Protocol):
+class RejectionCallback(Protocol):
     """Callback that counts and logs a refusal. `key` is the principal and key fingerprint, if known."""
 
     def __call__(self, reason: str, address: str, key: str | None = None) -> None: ...
 
 
-class DoorWatch:
+class ListenerMonitor:
     """Track the connections of one listening socket by file descriptor.
 
     `refuse` is called for each connection that fails before authentication or exceeds `bounds`. `on_end(fd)` is called
@@ -43,7 +43,12 @@ class DoorWatch:
     """
 
     def __init__(
-        self, context: Context, socket: Socket, bounds: ConnectionBounds, refuse: Refuse, on_end: Callable[[int], bool]
+        self,
+        context: Context,
+        socket: Socket,
+        bounds: ConnectionLimiter,
+        refuse: RejectionCallback,
+        on_end: Callable[[int], bool],
     ) -> None:
         self._watched = socket
         self.events = monitor(context, socket)
@@ -125,7 +130,7 @@ class DoorWatch:
             if fd not in spared:
                 tcp.shut(fd, connection.address)
 
-    def _evict(self, excess: Iterable[Excess]) -> None:
+    def _evict(self, excess: Iterable[ExcessConnection]) -> None:
         for fd, owner in excess:
             connection = self._open.get(fd)
             if connection is not None:

@@ -14,8 +14,8 @@ import zmq
 
 from es.replication.instant import ClockReading
 from nodes.keys.principals import Principal
-from nodes.process.loop import Sources, drain
-from nodes.transport.inbound_bounds import InboundBounds
+from nodes.process.loop import PollRegistry, drain
+from nodes.transport.inbound_bounds import InboundLimiter
 from nodes.transport.sockets import Context, authentication_router
 
 VERSION: Final = b"1.0"
@@ -38,14 +38,14 @@ def domain_of(door: str, own: Principal) -> bytes:
     return f"{door} {own}".encode()
 
 
-class Gate:
+class ZapHandler:
     """Answer ZAP authentication requests and enforce inbound limits for all listeners.
 
     Create one per process and ZeroMQ context.
     """
 
-    def __init__(self, loop: Sources, context: Context) -> None:
-        self.inbound = InboundBounds()
+    def __init__(self, loop: PollRegistry, context: Context) -> None:
+        self.inbound = InboundLimiter()
         self._loop = loop
         self._context = context
         self._callbacks: dict[str, Judge] = {}

@@ -54,7 +54,7 @@ _UNCOUNTED: Final = 3
 """Messages in flight beyond a full queue: one prefetched by the socket, one in the decoder, and one partial."""
 
 
-class Watched(Protocol):
+class MonitoredListener(Protocol):
     """The interface that the traffic monitor needs from a listener.
 
     `is_read` is True if the listener receives more than subscriptions. `heard` holds the descriptors from which a
@@ -69,7 +69,7 @@ class Watched(Protocol):
     def owner_of(self, fd: int) -> str | None: ...
 
 
-class Ended(NamedTuple):
+class DroppedConnection(NamedTuple):
     """A connection closed for exceeding its limit: the listener name, the peer's address, and its owner if known."""
 
     door: str
@@ -78,9 +78,9 @@ class Ended(NamedTuple):
 
 
 class _MonitoredPort(NamedTuple):
-    listener: Watched
+    listener: MonitoredListener
     bytes_max: int
-    ended: deque[Ended]
+    ended: deque[DroppedConnection]
 
 
 def unread_bytes_max(socket: Socket) -> int:
@@ -97,7 +97,7 @@ def _kernel_bytes_max() -> int:
         return _KERNEL_BYTES
 
 
-class InboundBounds:
+class InboundLimiter:
     """Monitor the inbound traffic on all listeners of one process, in a background thread, until `close`."""
 
     def __init__(self) -> None:
@@ -107,7 +107,7 @@ class InboundBounds:
         self._closed = Event()
         self._thread: Thread | None = None
 
-    def add(self, door: Watched, ended: deque[Ended]) -> None:
+    def add(self, door: MonitoredListener, ended: deque[DroppedConnection]) -> None:
         """Start monitoring a listener, if it uses TCP. Connections that get closed are appended to `ended`."""
         port = _port_of(door.socket)
         if port is not None:
@@ -117,7 +117,7 @@ class InboundBounds:
             self._thread = Thread(target=self._run, name="inbound bounds", daemon=True)
             self._thread.start()
 
-    def drop(self, door: Watched) -> None:
+    def drop(self, door: MonitoredListener) -> None:
         """Stop monitoring a listener."""
         self._ports = {number: port for number, port in self._ports.items() if port.listener is not door}
 
@@ -162,7 +162,7 @@ class InboundBounds:
 def _disconnect(fd: int, port: _MonitoredPort) -> None:
     address, owner = tcp.address_of(fd), port.listener.owner_of(fd)
     if tcp.shut(fd, address):
-        port.ended.append(Ended(port.listener.name, address, owner))
+        port.ended.append(DroppedConnection(port.listener.name, address, owner))
 
 
 def _descriptors() -> Iterable[int]:

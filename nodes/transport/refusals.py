@@ -44,7 +44,7 @@ overrun          too much unread data (nodes.transport.inbound_bounds), or a mes
 """
 
 
-class Refusals(Collector):
+class RejectionLog(Collector):
     """Prometheus collector for the refusals of one process.
 
     `doors` names all listeners in the cluster. `counts` is keyed by (listener name, reason).

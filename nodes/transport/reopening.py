@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.process.errors import BindFailed
 from nodes.process.logs import logger
-from nodes.process.loop import Sources
+from nodes.process.loop import PollRegistry
 
 REOPEN_WITHIN_S: Final = 10.0
 """How long to wait for a port that another program took while it was closed."""
@@ -16,7 +16,7 @@ REOPEN_WITHIN_S: Final = 10.0
 TRY_AGAIN_S: Final = 0.1
 
 
-def reopen(loop: Sources, close: Callable[[], None], open_: Callable[[], None]) -> None:
+def reopen(loop: PollRegistry, close: Callable[[], None], open_: Callable[[], None]) -> None:
     """Close all sockets and open them again, retrying while a port is in use.
 
     `close` must be idempotent and must cope with an `open_` that failed halfway. The retries block the whole process on

@@ -64,7 +64,7 @@ BACK: Final[Mapping[str, Verbs]] = {
 """The message types that a listener may send to a connected data node, by socket name."""
 
 
-class Roles:
+class RolePermissions:
     """The access rules of one application's clusters.
 
     `kinds` lists all of the application's kinds of principals. `clients` defines which messages they may send to the
@@ -85,7 +85,7 @@ class Roles:
         return isinstance(request, self.table[door].get(peer.kind, NOTHING))
 
 
-NODES_ALONE: Final = Roles(NODES, {})
+NODES_ALONE: Final = RolePermissions(NODES, {})
 """The access rules for a process that has no clients."""
 
 

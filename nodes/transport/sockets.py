@@ -9,7 +9,8 @@ ZeroMQ's own heartbeats are disabled. When a busy event loop lets a socket's que
 connection dead, and the process then aborts once the queue has room or the peer resets (libzmq 4.3.5, assertions
 `_input_stopped` and `!_io_error`).
 
-TCP sockets are configured by a `Security` before they are bound or connected. Local sockets (inproc, ipc) are not.
+TCP sockets are configured by a `SocketSecurity` before they are bound or connected. Local sockets (inproc, ipc) are
+not.
 """
 
 from __future__ import annotations
@@ -129,7 +130,7 @@ Context = zmq.Context[Socket]
 AnyContext = TypeVar("AnyContext", bound="zmq.Context[Any]")
 
 
-class Security(Protocol):
+class SocketSecurity(Protocol):
     """Interface for securing a socket before it is bound or connected (see nodes.transport.curve)."""
 
     def listen(self, socket: Socket, door: str) -> None:
@@ -196,7 +197,7 @@ def send_parts(socket: Socket, *parts: bytes) -> None:
 # --- requests: client → server, or another process
 
 
-def request_router(context: Context, endpoint: str, security: Security, door: str = roles.REQUESTS) -> Socket:
+def request_router(context: Context, endpoint: str, security: SocketSecurity, door: str = roles.REQUESTS) -> Socket:
     """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.AFFINITY, _CLIENTS_THREAD)
@@ -209,7 +210,7 @@ def request_router(context: Context, endpoint: str, security: Security, door: st
 
 
 def request_dealer(
-    context: Context, endpoint: str, peer: Principal, security: Security, messages_max: int = MESSAGES_MAX
+    context: Context, endpoint: str, peer: Principal, security: SocketSecurity, messages_max: int = MESSAGES_MAX
 ) -> Socket:
     """Connect a long-lived client DEALER that queues up to `messages_max` messages in each direction.
 
@@ -218,7 +219,7 @@ def request_dealer(
     return _dealer(context, endpoint, peer, security, messages_max, MESSAGE_BYTES_MAX)
 
 
-def request_req(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
+def request_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a new REQ socket for one transaction.
 
     A request can be sent before the connection is established; close the socket to cancel it. REQ requires one reply
@@ -227,12 +228,12 @@ def request_req(context: Context, endpoint: str, peer: Principal, security: Secu
     return _connected(_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
-def request_line(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
+def request_line(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a DEALER for pipelined, ordered requests. They can be sent before the connection is established."""
     return _connected(_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
-def watched_req(context: Context, endpoint: str, peer: Principal, security: Security) -> tuple[Socket, Socket]:
+def watched_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> tuple[Socket, Socket]:
     """Connect a REQ socket like `request_req`, and return it with a monitor socket for ATTEMPT_EVENTS.
 
     The monitor covers the socket's whole lifetime, and reports EVENT_MONITOR_STOPPED after the socket is closed.
@@ -262,32 +263,32 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 # --- heartbeats, batches, beacons
 
 
-def heartbeat_pub(context: Context, endpoint: str, security: Security) -> Socket:
+def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes a server's heartbeats to clients."""
     return _pub(context, endpoint, roles.HEARTBEATS, security, BEATS_MAX)
 
 
-def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: Security) -> Socket:
+def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to one server's heartbeats that start with `topic`."""
     return _sub(context, endpoint, topic, peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
-def batch_pub(context: Context, endpoint: str, security: Security) -> Socket:
+def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's commit batches. Backups detect and repair dropped ones."""
     return _pub(context, endpoint, roles.BATCHES, security, BATCH_FRAMES_MAX)
 
 
-def batch_sub(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
+def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's commit batches."""
     return _sub(context, endpoint, b"", peer, security, BATCH_FRAMES_MAX, BATCH_FRAME_BYTES_MAX)
 
 
-def beacon_pub(context: Context, endpoint: str, security: Security) -> Socket:
+def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's beacons. It is separate so that large batches cannot delay them."""
     return _pub(context, endpoint, roles.BEACONS, security, BEATS_MAX)
 
 
-def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
+def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's beacons."""
     return _sub(context, endpoint, b"", peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
@@ -295,22 +296,22 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Secur
 # --- repair and acknowledgements, the witness
 
 
-def repair_router(context: Context, endpoint: str, security: Security) -> Socket:
+def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the primary's socket for acknowledgements and repair requests."""
     return _router(context, endpoint, roles.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
-def repair_dealer(context: Context, endpoint: str, peer: Principal, security: Security) -> Socket:
+def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a backup to the primary's socket for acknowledgements and repair requests."""
     return _dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
 
 
-def witness_router(context: Context, endpoint: str, security: Security) -> Socket:
+def witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket on which the witness listens to servers."""
     return _router(context, endpoint, roles.WITNESS, security, MESSAGES_MAX)
 
 
-def witness_dealer(context: Context, endpoint: str, security: Security) -> Socket:
+def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Connect a server to the witness. Nothing is queued while the witness is unreachable."""
     return _dealer(context, endpoint, WITNESS, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
@@ -366,7 +367,7 @@ def _socket(context: Context, kind: int, messages_max: int, frame_bytes_max: int
     return socket
 
 
-def _router(context: Context, endpoint: str, listener: str, security: Security, answers_max: int) -> Socket:
+def _router(context: Context, endpoint: str, listener: str, security: SocketSecurity, answers_max: int) -> Socket:
     router = _socket(context, zmq.ROUTER, answers_max, BEAT_FRAME_BYTES_MAX)
     router.set(zmq.RCVHWM, UNHEARD_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
@@ -374,7 +375,7 @@ def _router(context: Context, endpoint: str, listener: str, security: Security, 
     return _bound(router, endpoint)
 
 
-def _pub(context: Context, endpoint: str, listener: str, security: Security, messages_max: int) -> Socket:
+def _pub(context: Context, endpoint: str, listener: str, security: SocketSecurity, messages_max: int) -> Socket:
     """Bind an XPUB socket. Unlike PUB, it exposes subscriptions, from which the listener identifies its peers."""
     pub = _socket(context, zmq.XPUB, messages_max, SUBSCRIPTION_BYTES_MAX)
     pub.set(zmq.XPUB_VERBOSE, 1)
@@ -383,7 +384,7 @@ def _pub(context: Context, endpoint: str, listener: str, security: Security, mes
 
 
 def _dealer(
-    context: Context, endpoint: str, peer: Principal, security: Security, messages_max: int, frame_bytes_max: int
+    context: Context, endpoint: str, peer: Principal, security: SocketSecurity, messages_max: int, frame_bytes_max: int
 ) -> Socket:
     dealer = _socket(context, zmq.DEALER, messages_max, frame_bytes_max)
     dealer.set(zmq.IMMEDIATE, 1)
@@ -391,7 +392,7 @@ def _dealer(
 
 
 def _sub(
-    context: Context, endpoint: str, topic: bytes, peer: Principal, security: Security,
+    context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity,
     messages_max: int, frame_bytes_max: int,
 ) -> Socket:  # fmt: skip
     sub = _socket(context, zmq.SUB, messages_max, frame_bytes_max)
@@ -414,7 +415,7 @@ def _bound(socket: Socket, endpoint: str) -> Socket:
         return socket
 
 
-def _connected(socket: Socket, endpoint: str, peer: Principal, security: Security) -> Socket:
+def _connected(socket: Socket, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     security.call(socket, peer)
     socket.connect(endpoint)
     return socket

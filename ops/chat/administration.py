@@ -152,12 +152,12 @@ def add(
 
 def _read_people_file(file: BinaryIO) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
-    from nodes.rooms.lists.remarks import ListInvalid  # imported late: no other command needs these
+    from nodes.rooms.lists.remarks import InvalidImportFile  # imported late: no other command needs these
     from ops.chat.people_list import read_people
 
     try:
         people = read_people(file.read())
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         raise Stopped(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
     for who in people:
         person_name(who)

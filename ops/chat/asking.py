@@ -10,7 +10,7 @@ import click
 
 from es.limits import NAME_CHARS_MAX
 from es.names import composed, plain
-from nodes.chat.caller import Failed, Said, calling
+from nodes.chat.caller import RequestFailed, Said, calling
 from nodes.chat.principals import MANAGER
 from nodes.keys.principals import is_person_name
 from ops.chat.founding import OPERATOR, Place
@@ -39,7 +39,7 @@ def run(doing: Coroutine[Any, Any, Found]) -> Found:
     """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
         return asyncio.run(doing)
-    except Failed as failed:
+    except RequestFailed as failed:
         message = f"{failed.code}: {failed.reason}" if failed.reason else failed.code
         raise Stopped(message, UNREACHABLE if failed.may_pass else REFUSED) from None
 
@@ -57,7 +57,7 @@ def ask_manager(place: Place, *requests: Any) -> Sequence[Said]:
 def named(typed: str, names: Sequence[str]) -> str:
     """Return the group in `names` that matches `typed`, ignoring case and accents.
 
-    A unique prefix or substring is enough. Raises Failed if no group or several groups match.
+    A unique prefix or substring is enough. Raises RequestFailed if no group or several groups match.
     """
     wanted = plain(typed.strip())
     if typed in names:
@@ -68,5 +68,9 @@ def named(typed: str, names: Sequence[str]) -> str:
     if len(found) == 1:
         return found[0]
     if found:
-        raise Failed("AMBIGUOUS_GROUP", f"{typed!r} is ambiguous: it could be {', '.join(found[:-1])} or {found[-1]}")
-    raise Failed("UNKNOWN_GROUP", f"there is no group {typed!r}; run `aulario chat group list` to see the groups")
+        raise RequestFailed(
+            "AMBIGUOUS_GROUP", f"{typed!r} is ambiguous: it could be {', '.join(found[:-1])} or {found[-1]}"
+        )
+    raise RequestFailed(
+        "UNKNOWN_GROUP", f"there is no group {typed!r}; run `aulario chat group list` to see the groups"
+    )

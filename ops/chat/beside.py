@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from es.errors import EsError
-from nodes.chat.caller import Failed
+from nodes.chat.caller import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
 from nodes.keys.cluster_keys import make_missing, not_let_in
@@ -42,6 +42,6 @@ def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mappin
         people = asyncio.run(found(config, cluster.config, guests=guests))
         place = Place(config, directory, campus.absolute())
         links = {f"{person.kind} {person.name}": link_of(place, person) for person in people}
-    except (Failed, EsError, OSError) as error:
+    except (RequestFailed, EsError, OSError) as error:
         return {"trouble": f"{error}; see {directory / 'logs'}"}
     return {"groups": len(groups_of(cluster.config)), "links": links}

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import click
 
-from nodes.chat.caller import Failed, open_sockets
-from nodes.chat.person import Advertiser, Censor, Event, Message, NotKnown, User
+from nodes.chat.caller import RequestFailed, open_sockets
+from nodes.chat.person import Advertiser, Censor, ChatEvent, DeliveryUnknown, NumberedMessage, User
 from nodes.chat.wire import EPOCH_NUMBERS
 from ops.chat.asking import named, person_argument, run
 from ops.chat.founding import place_of
@@ -47,9 +47,9 @@ def user(name: str, directory: Path) -> None:
     """
     place = place_of(directory)
     my_groups: list[str] = []
-    unconfirmed: list[Message] = []
+    unconfirmed: list[NumberedMessage] = []
 
-    def on_event(event: Event) -> None:
+    def on_event(event: ChatEvent) -> None:
         if event.kind == "GROUPS":
             groups = [*event.said["shown"]]
             if my_groups and my_groups != groups:
@@ -67,11 +67,11 @@ def user(name: str, directory: Path) -> None:
                 elif colon:
                     await person.send(named(group, await person.groups()), text)
                 else:
-                    raise Failed(USAGE, HOW_TO_SEND)
-            except NotKnown as failed:
+                    raise RequestFailed(USAGE, HOW_TO_SEND)
+            except DeliveryUnknown as failed:
                 unconfirmed[:] = [failed.message]
                 reason = f"{failed.reason}; the message may have been sent. Type `{AGAIN}` to retry without a duplicate"
-                raise Failed(failed.code, reason) from None
+                raise RequestFailed(failed.code, reason) from None
 
         with open_sockets() as sockets:
             person = User(place.config, name, sockets, on_event)
@@ -102,7 +102,7 @@ def censor(name: str, directory: Path) -> None:
     place = place_of(directory)
     seen: dict[str, Any] = {}
 
-    def on_event(event: Event) -> None:
+    def on_event(event: ChatEvent) -> None:
         show(event)
         if "number" in event.said:
             seen[short_number(event.said["number"])] = event.said
@@ -113,7 +113,9 @@ def censor(name: str, directory: Path) -> None:
             typed, _, text = text[1:].partition(" ")
             number = next((key for key in reversed(seen) if typed in (key, key.partition(".")[2])), "")
         if number not in seen or not text.strip():
-            raise Failed(USAGE, "type `note TEXT` for the last message, or `note #NUMBER TEXT` for an earlier one")
+            raise RequestFailed(
+                USAGE, "type `note TEXT` for the last message, or `note #NUMBER TEXT` for an earlier one"
+            )
         click.echo(f"noted in {take_note(place.directory, name, seen[number], text)}")
 
     async def watch() -> None:
@@ -129,7 +131,7 @@ def censor(name: str, directory: Path) -> None:
             elif verb == "note":
                 note(rest)
             else:
-                raise Failed(USAGE, HOW_TO_WATCH)
+                raise RequestFailed(USAGE, HOW_TO_WATCH)
 
         with open_sockets() as sockets:
             person = Censor(place.config, name, sockets, on_event)
@@ -164,7 +166,7 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
                 known = named(group, await person.groups())
                 try:
                     return known, await person.send(known, text)
-                except NotKnown as failed:
+                except DeliveryUnknown as failed:
                     return known, await person.send_again(failed.message)
             finally:
                 await person.close()
@@ -173,7 +175,7 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
     click.echo(f"sent to {known}: {count(screens, 'screen')}")
 
 
-def show(event: Event) -> None:
+def show(event: ChatEvent) -> None:
     """Print an event. Control characters in messages are neutralized so that they cannot affect the terminal."""
     kind, fields = event
     if kind == "MISSED":
@@ -199,7 +201,7 @@ async def _run_prompt(handle: Callable[[str], Awaitable[None]]) -> None:
     async for line in _stdin_lines():
         try:
             await handle(line)
-        except Failed as failed:
+        except RequestFailed as failed:
             click.echo(f"not done: {failed}", err=True)
 
 

@@ -7,19 +7,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from nodes.chat.caller import Caller, Failed, calling
+from nodes.chat.caller import RequestFailed, RpcClient, calling
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCK, MANAGER, STORE, USER
 from nodes.chat.storage import COPIES
-from nodes.config.cluster import (
-    BASE_PORTS,
-    CHAT,
-    HOST,
-    PROFILES,
-    ClusterConfig,
-    ConfigError,
-    PartConfig,
-    one_host,
-)
+from nodes.config.cluster import BASE_PORTS, CHAT, HOST, PROFILES, ClusterConfig, ConfigError, ServiceConfig, one_host
 from nodes.config.file import render
 from nodes.keys.cluster_keys import make_keys, make_missing, not_let_in, rotate_keys
 from nodes.keys.principals import Principal
@@ -91,7 +82,7 @@ def new_config(directory: Path, cluster_id: str, base_port: int) -> ClusterConfi
     stores = [f"{STORE}-{number}" for number in range(1, COPIES + 1)]
     names = ["binder", *stores, f"{LOCK}-a", f"{LOCK}-b"]
     parts = tuple(
-        PartConfig(
+        ServiceConfig(
             name,
             f"tcp://{HOST}:{base_port + _PARTS_OFFSET + 2 * i}",
             f"http://{HOST}:{base_port + _PARTS_OFFSET + 2 * i + 1}",
@@ -117,7 +108,7 @@ def groups_of(rooms: ClusterConfig) -> Sequence[str]:
 async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> Sequence[Principal]:
     """Create any missing initial groups, the announcer's user and, if `guests` is set, the guests.
 
-    Return the guests. Raises Failed, KeysError or OSError.
+    Return the guests. Raises RequestFailed, KeysError or OSError.
     """
     groups = groups_of(rooms)
     async with calling(chat, OPERATOR) as caller:
@@ -146,26 +137,26 @@ def let_in(directory: Path, people: Collection[Principal]) -> None:
             make_keys(directory, person, let_in=True)
 
 
-async def add_user(caller: Caller, name: str, groups: Sequence[str]) -> None:
-    """Create a user in `groups`, or add an existing user to them. Raises Failed."""
+async def add_user(caller: RpcClient, name: str, groups: Sequence[str]) -> None:
+    """Create a user in `groups`, or add an existing user to them. Raises RequestFailed."""
     try:
         await caller.ask(MANAGER, CreateUser(name, tuple(groups)), FOUNDED_WITHIN_S)
-    except Failed as failed:
+    except RequestFailed as failed:
         if failed.code != EXISTS:
             raise
         for group in groups:
             await caller.ask(MANAGER, Join(name, group), FOUNDED_WITHIN_S)
 
 
-async def add_person(chat: ClusterConfig, caller: Caller, person: Principal, groups: Iterable[str]) -> None:
+async def add_person(chat: ClusterConfig, caller: RpcClient, person: Principal, groups: Iterable[str]) -> None:
     """Create a person's keys if they have none and, for a new user, their memberships in `groups`.
 
-    Raises Failed, KeysError or OSError.
+    Raises RequestFailed, KeysError or OSError.
     """
     make_missing(chat.keys, [person])
     if person.kind == USER:
         try:
             await caller.ask(MANAGER, CreateUser(person.name, tuple(groups)), FOUNDED_WITHIN_S)
-        except Failed as failed:
+        except RequestFailed as failed:
             if failed.code != EXISTS:  # an existing user keeps their current groups
                 raise

@@ -13,7 +13,7 @@ from es.names import composed, plain
 from nodes.config.text_encoding import decoded
 from nodes.rooms.lists.cells import labels_in
 from nodes.rooms.lists.code_page import decoded_as_western
-from nodes.rooms.lists.remarks import ListInvalid
+from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.tables import read_source
 
 _NAMES: Final = frozenset((
@@ -27,7 +27,7 @@ _GROUPS: Final = frozenset((
 
 
 def read_people(data: bytes) -> Mapping[str, Sequence[str]]:
-    """Return each person's groups, by name. Raises ListInvalid."""
+    """Return each person's groups, by name. Raises InvalidImportFile."""
     rows = _rows(data)
     header = [plain(" ".join(cell.split())) for cell in rows[0]]
     names = [column for column, title in enumerate(header) if title in _NAMES]
@@ -51,7 +51,7 @@ def read_people(data: bytes) -> Mapping[str, Sequence[str]]:
 def _rows(data: bytes) -> Sequence[Sequence[str]]:
     try:
         tables = read_source(data).tables
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         if invalid.remark.code != "no_table":
             raise
         try:

@@ -9,8 +9,8 @@ from pathlib import Path
 import click
 
 from nodes.chat.caller import calling
-from nodes.chat.messages_file import Record
-from nodes.chat.storage import Storage
+from nodes.chat.messages_file import MessageRecord
+from nodes.chat.storage import QuorumClient
 from ops.chat.administration import group_named
 from ops.chat.asking import run
 from ops.chat.conversation import short_number
@@ -37,11 +37,11 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
     place = place_of(directory)
     name = group_named(place, group)
 
-    async def read() -> Sequence[Record]:
-        found: list[Record] = []
+    async def read() -> Sequence[MessageRecord]:
+        found: list[MessageRecord] = []
         after: int | None = 0
         async with calling(place.config, OPERATOR) as caller:
-            storage = Storage(caller)
+            storage = QuorumClient(caller)
             while after is not None:
                 records, after = await storage.read(name, after)
                 found += records

@@ -13,7 +13,7 @@ from nodes.keys.principals import Kinds, Principal
 if TYPE_CHECKING:
     from es.log.snapshot import Projection
     from nodes.replication.application import Application
-    from nodes.transport.roles import Roles
+    from nodes.transport.roles import RolePermissions
 
 _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
 
@@ -48,9 +48,11 @@ def projections_of(config: ClusterConfig) -> Sequence[Projection]:
     return application.projections()
 
 
-def roles_of(config: ClusterConfig) -> Roles:
+def roles_of(config: ClusterConfig) -> RolePermissions:
     """Return the access rules that define which principals may connect to each listener."""
-    roles: Roles = import_module("nodes.chat.roles" if config.application == CHAT else "nodes.rooms.roles").ROLES
+    roles: RolePermissions = import_module(
+        "nodes.chat.roles" if config.application == CHAT else "nodes.rooms.roles"
+    ).ROLES
     return roles
 
 

@@ -35,7 +35,7 @@ from ops.terminal.options import directory_option, parent_option
 from ops.terminal.output import count
 
 if TYPE_CHECKING:
-    from nodes.engine.stream import Stream
+    from nodes.engine.stream import LogStream
 
 PROGRAM: Final = "nats-server"
 OLDEST: Final = (2, 12, 3)
@@ -207,7 +207,7 @@ async def _fill(
         await stream.close()
 
 
-async def _open_stream(engine: EngineConfig) -> tuple[Stream, int]:
+async def _open_stream(engine: EngineConfig) -> tuple[LogStream, int]:
     """Connect to the stream, creating it if necessary, and return it with its length.
 
     Raise `Stopped` with the last NATS error on failure.
@@ -215,14 +215,14 @@ async def _open_stream(engine: EngineConfig) -> tuple[Stream, int]:
     from nats.errors import Error as NatsError
     from nats.js.errors import NotFoundError
 
-    from nodes.engine.stream import Stream
+    from nodes.engine.stream import LogStream
 
     errors = ["no connection"]
 
     async def on_error(error: Exception) -> None:
         errors.append(str(error))
 
-    stream = Stream(engine, "fill", on_error)
+    stream = LogStream(engine, "fill", on_error)
     try:
         async with asyncio.timeout(ANSWERS_WITHIN_S):
             await stream.connect()
@@ -251,7 +251,7 @@ def first_batch(config: ClusterConfig) -> Batch:
     return batch.seal()
 
 
-async def _append(stream: Stream, position: int, batches: Iterable[Batch]) -> int:
+async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) -> int:
     """Append batches after `position` and return their number.
 
     The writes can be pipelined because no server is writing to the stream yet.

@@ -15,7 +15,7 @@ from socket import create_connection
 from typing import Any
 from urllib.parse import urlsplit
 
-from nodes.config.cluster import ClusterConfig, PartConfig, http_address
+from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
 
 STATUS_TIMEOUT_S = 1.0
 STATUS_BYTES_MAX = 1 << 20
@@ -118,7 +118,7 @@ def _parts(parts: list[Plain]) -> list[Plain]:
     ]
 
 
-def _part(part: PartConfig, state: Plain) -> Plain:
+def _part(part: ServiceConfig, state: Plain) -> Plain:
     own = {"part": part.name, "standby": part.standby, **state}
     return {**own, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
 

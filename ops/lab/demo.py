@@ -18,7 +18,7 @@ import click
 
 from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.program_crowd import Wish
+from nodes.rooms.clients.program_crowd import PendingRequest
 from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.running import interrupt_on_signals, running_cluster
 from ops.lab.reference_load import draw_load
@@ -115,7 +115,7 @@ def _directory(requested: Path | None) -> Iterator[Path]:
         scratch.is_kept = True  # the final output line refers to this directory
 
 
-def run_load(stage: Stage, wishes: Sequence[Wish]) -> float | None:
+def run_load(stage: Stage, wishes: Sequence[PendingRequest]) -> float | None:
     """Send all requests, kill the primary with SIGKILL after half of the results, and restart it at the end.
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.

@@ -15,7 +15,7 @@ from nodes.replication.checkpoints.files import (
     HEADS_DIRECTORY,
     HISTORY_BYTES_MAX,
     RECORD_BYTES_MAX,
-    Records,
+    CheckpointFileContents,
     history_path,
     read,
 )
@@ -42,7 +42,7 @@ class Evidence:
     """
 
     held: dict[SignedCheckpoint, list[str]] = field(default_factory=dict)
-    history: Records | None = None
+    history: CheckpointFileContents | None = None
     is_history_read: bool = True
     damaged: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)

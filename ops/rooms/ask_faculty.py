@@ -6,10 +6,10 @@ from typing import Final
 
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import only_while_waiting
-from nodes.rooms.clients.program import NoAnswer, TimeLimit, ask
+from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, Security
+from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.fit import ANY, Requirements
 
 ANSWER_SLACK_US: Final = 2_000_000
@@ -20,10 +20,10 @@ NOT_LOOKED_AT: Final = "note: an older faculty or server handled this request: i
 
 
 def ask_faculty(
-    asked: ProgramRequest, faculty_id: int, endpoint: str, answer_ms: int, security: Security, sockets: Context
+    asked: ProgramRequest, faculty_id: int, endpoint: str, answer_ms: int, security: SocketSecurity, sockets: Context
 ) -> tuple[Res, int]:
     """Send a request to a faculty; return the result and the elapsed time in µs. A timeout yields status UNKNOWN."""
-    limit = TimeLimit(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
+    limit = AdaptiveTimeout(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
     with only_while_waiting():
         reply = ask(
             principals.faculty(faculty_id), endpoint, asked, limit,

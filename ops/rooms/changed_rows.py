@@ -10,8 +10,8 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.registrar import NoReply, ask_servers
-from nodes.rooms.lists.former import Former
-from nodes.rooms.lists.trial import Trial
+from nodes.rooms.lists.former import SupersededAllocation
+from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest, Res
 from nodes.transport.curve import security_of
@@ -23,12 +23,12 @@ from projections.rooms.commands import RELEASED
 from projections.rooms.hours import hours_in_short
 
 
-def former_of(trials: Sequence[Trial]) -> list[Former]:
+def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:
     """Return all earlier allocations that the import would supersede."""
     return list(chain.from_iterable(trial.former for trial in trials))
 
 
-def asks_to_replace(trials: Sequence[Trial], *, yes: bool) -> bool:
+def asks_to_replace(trials: Sequence[PreviewRow], *, yes: bool) -> bool:
     """Ask whether changed rows replace their sections' rooms. Raise Stopped with `yes` or without a terminal."""
     changed = [trial for trial in trials if trial.former]
     for trial in changed:
@@ -44,7 +44,10 @@ def asks_to_replace(trials: Sequence[Trial], *, yes: bool) -> bool:
 
 
 def give_back(
-    former: Sequence[Former], config: ClusterConfig, speaker_of: Callable[[int], Principal], reason: str = ROW_CHANGED
+    former: Sequence[SupersededAllocation],
+    config: ClusterConfig,
+    speaker_of: Callable[[int], Principal],
+    reason: str = ROW_CHANGED,
 ) -> None:
     """Release superseded allocations. `speaker_of` maps a faculty id to the principal to authenticate as.
 

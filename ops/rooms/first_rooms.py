@@ -10,7 +10,7 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
-from nodes.rooms.lists.rooms import RoomList
+from nodes.rooms.lists.rooms import RoomImport
 from ops.rooms.list_files import print_remarks, rooms_in
 from ops.terminal.exits import REFUSED, Stopped
 from ops.terminal.options import pasteable_command, pasteable_option
@@ -18,7 +18,7 @@ from ops.terminal.output import count
 from projections.rooms.catalog import LAB
 
 
-def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomList:
+def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:
     """Read a room file and print a summary unless `quiet`. Raise Stopped if the file has errors.
 
     `reading` holds the values of `room_list_options`.
@@ -39,7 +39,7 @@ def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str
     return found
 
 
-def refuse_others(config: ClusterConfig, found: RoomList, file: Path, directory: Path) -> None:
+def refuse_others(config: ClusterConfig, found: RoomImport, file: Path, directory: Path) -> None:
     """Raise Stopped if the cluster was created with different rooms, which only `aulario term open` can replace."""
     began = configured_catalog(config)
     if found.catalog is not None and found.catalog.catalog_id != began.catalog_id:

@@ -11,8 +11,8 @@ import click
 from nodes.config.cluster import one_host
 from nodes.rooms.lists.columns import PASSED, Column
 from nodes.rooms.lists.kinds import LEFT_OUT
-from nodes.rooms.lists.remarks import ListInvalid, Remark
-from nodes.rooms.lists.rooms import RoomList, read_rooms
+from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
+from nodes.rooms.lists.rooms import RoomImport, read_rooms
 from ops.cluster.directory import FACULTIES, is_cluster
 from ops.cluster.reference import faculty_names
 from ops.terminal.exits import REFUSED, Stopped
@@ -51,7 +51,7 @@ def rooms_in(
     kinds: Iterable[tuple[str, str]],
     sheets: Sequence[str] = (),
     faculties: Mapping[int, str] | None = None,
-) -> RoomList:
+) -> RoomImport:
     """Read a room file, in which rooms may be reserved for `faculties`. Raise Stopped if it cannot be parsed."""
     reading: dict[str, Any] = {"columns": columns, "kinds": dict(kinds), "sheets": sheets, "faculties": faculties}
     return read_list(path, lambda data: read_rooms(data, **reading))
@@ -75,11 +75,11 @@ def read_list(path: Path, read: Callable[[bytes], _Read]) -> _Read:
     """Parse a file's content with `read`. If no table is recognized, raise Stopped and suggest a helpful option."""
     try:
         return read(path.read_bytes())
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         raise Stopped(f"{path}: {printable(str(invalid))}{_help(invalid)}", REFUSED) from None
 
 
-def _help(invalid: ListInvalid) -> str:
+def _help(invalid: InvalidImportFile) -> str:
     undecoded = "" if invalid.guessed_at is None else f" (line {invalid.guessed_at} is not UTF-8)"
     sheets = f"; other sheets, for --sheet: {printable(', '.join(invalid.sheets))}" if invalid.sheets else ""
     if invalid.columns is None:
@@ -89,7 +89,7 @@ def _help(invalid: ListInvalid) -> str:
     return f"{undecoded}{sheets}; name the columns, as in --columns {invalid.columns}"
 
 
-def print_rooms(path: Path, found: RoomList) -> None:
+def print_rooms(path: Path, found: RoomImport) -> None:
     """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
     click.echo(f"{path}: {count(len(found.rooms), 'room')}")
     print_columns(found.columns)
@@ -106,14 +106,14 @@ def print_columns(columns: Sequence[Column]) -> None:
     print_table(rows, ("column", "holds"))
 
 
-def print_remarks(notes: Iterable[Remark], problems: Iterable[Remark]) -> None:
+def print_remarks(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:
     """Print import notes and errors, one per line."""
     for title, remarks in (("note", notes), ("PROBLEM", problems)):
         for remark in remarks:
             click.echo(f"{title:<8} {printable(str(remark))}")
 
 
-def remarks_fields(remarks: Iterable[Remark]) -> list[dict[str, Any]]:
+def remarks_fields(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
     """Convert import diagnostics to JSON-serializable dicts."""
     return [{"code": one.code, "about": one.about, "lines": one.lines, "sentence": str(one)} for one in remarks]
 

@@ -6,7 +6,7 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import NoReply, Proposed, ask_servers
+from nodes.rooms.clients.registrar import NoReply, ProposalReply, ask_servers
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context
@@ -73,7 +73,7 @@ def _send(
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
     if isinstance(reply, NoReply):
         return Res(request.transaction_id, UNKNOWN, None, "no primary answered"), reply.elapsed_us
-    if isinstance(reply, Proposed):
+    if isinstance(reply, ProposalReply):
         return reply.proposal, reply.elapsed_us
     assert isinstance(reply.answer, Res), "a reservation must be answered with a result"
     return reply.answer, reply.elapsed_us

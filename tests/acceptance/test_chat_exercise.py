@@ -16,10 +16,10 @@ from typing import Any
 import pytest
 
 from es.replication.instant import ClockReading
-from nodes.chat.caller import Caller, Failed
-from nodes.chat.hub import Hub
+from nodes.chat.caller import RequestFailed, RpcClient
+from nodes.chat.hub import SubscriptionHub
 from nodes.chat.principals import LOCKS, MANAGER
-from nodes.chat.storage import COPIES, QUORUM, STORES, Storage
+from nodes.chat.storage import COPIES, QUORUM, STORES, QuorumClient
 from nodes.chat.wire import Follow, Hold, Lock, Login, Lookup, Publish, Register, Renew, Unlock
 from nodes.config.cluster import http_address
 from nodes.keys.principals import Principal
@@ -50,7 +50,7 @@ async def nobody_subscribed(chat: RunningChat) -> None:
             await asyncio.sleep(0.1)
 
 
-async def keep_lock(writer: Caller, group: str, number: int) -> None:
+async def keep_lock(writer: RpcClient, group: str, number: int) -> None:
     """Renew a lock until cancelled."""
     while True:
         await writer.ask(LOCKS, Hold(group, number), WITHIN_S)
@@ -65,9 +65,9 @@ async def changed(chat: RunningChat, doing: Awaitable[object]) -> tuple[int, int
     return subscriptions_then - subscriptions, published_then - published
 
 
-async def refused(caller: Caller, service: str, request: Any, within_s: float = WITHIN_S) -> str:
+async def refused(caller: RpcClient, service: str, request: Any, within_s: float = WITHIN_S) -> str:
     """The code with which a service refuses something."""
-    with pytest.raises(Failed) as failed:
+    with pytest.raises(RequestFailed) as failed:
         await caller.ask(service, request, within_s)
     return failed.value.code
 
@@ -93,7 +93,7 @@ def test_2_how_many_subscriptions_at_most__ng_nu_plus_nc(chat: RunningChat) -> N
                 await guest.person.login()
             await made.censors["q2-eva"].person.follow(every[0])
             assert (await at_g(chat))[1] == 3 * 2 + 1
-            with pytest.raises(Failed, match="FOLLOWING"):
+            with pytest.raises(RequestFailed, match="FOLLOWING"):
                 await made.censors["q2-eva"].person.follow(every[1])
             for guest in made.users.values():
                 await guest.person.logout()
@@ -174,7 +174,7 @@ def test_12_where_a_filter_by_content_would_spare_most__all_messages_of_one_user
     authors = [*(Principal("user", name) for name in users), *(Principal("advertiser", name) for name in advertisers)]
 
     def unwanted(topics: list[str], is_wanted: Any) -> int:
-        hub: Hub[str] = Hub()
+        hub: SubscriptionHub[str] = SubscriptionHub()
         hub.follow(founded({"reader": topics, "other": groups}))
         hub.login(Principal("user", "reader"), "reader", Encoding.JSON, 0, again=False)
         assert len([*hub.deliveries()]) == 1, "that he is here"
@@ -232,7 +232,7 @@ def test_15_what_is_sa_by_the_cap_theorem__cp(chat: RunningChat) -> None:
 
     async def scenario() -> None:
         async with party(chat, {"q15-ana": ["q15"]}) as made:
-            ana, storage = made.users["q15-ana"].person, Storage(made.operator)
+            ana, storage = made.users["q15-ana"].person, QuorumClient(made.operator)
             await ana.send("q15", "before")
             stores = await asyncio.to_thread(chat.pids, STORES)
             for pid in stores[:3]:
@@ -240,7 +240,7 @@ def test_15_what_is_sa_by_the_cap_theorem__cp(chat: RunningChat) -> None:
             await ana.send("q15", "two are enough")
             chat.kill(stores[3], signal.SIGSTOP)
             for doing in (ana.send("q15", "lost"), storage.read("q15")):
-                with pytest.raises(Failed, match="1 of 5 stores answered"):
+                with pytest.raises(RequestFailed, match="1 of 5 stores answered"):
                     await doing
             chat.thaw()
             records, _ = await storage.read("q15")
@@ -296,7 +296,7 @@ def test_18_what_is_decoupled__space_and_not_time(chat: RunningChat) -> None:
             await until(luis.texts, "the message that was sent while he was here")
             assert luis.texts() == ["seen"]
             async with asyncio.timeout(WITHIN_S):  # two stores that answer may lack the last ones
-                while len((await Storage(made.operator).read("q18"))[0]) < 11:
+                while len((await QuorumClient(made.operator).read("q18"))[0]) < 11:
                     await asyncio.sleep(0.1)
 
     asyncio.run(scenario())

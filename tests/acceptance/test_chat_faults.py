@@ -9,8 +9,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from nodes.chat.caller import Caller, Failed
-from nodes.chat.messages_file import Record
+from nodes.chat.caller import RequestFailed, RpcClient
+from nodes.chat.messages_file import MessageRecord
 from nodes.chat.principals import LOCKS, MANAGER
 from nodes.chat.storage import STORES
 from nodes.chat.wire import Lock, Login, Read, Renew
@@ -25,18 +25,18 @@ def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
         yield running
 
 
-async def copies(made: Party, group: str) -> list[list[Record]]:
+async def copies(made: Party, group: str) -> list[list[MessageRecord]]:
     """What each store has of a group."""
     return [await copy(made, store, group) for store in STORES]
 
 
-async def copy(made: Party, store: str, group: str) -> list[Record]:
+async def copy(made: Party, store: str, group: str) -> list[MessageRecord]:
     """All pages of it."""
-    records: list[Record] = []
+    records: list[MessageRecord] = []
     after = 0
     while True:
         page = await made.operator.ask(store, Read(group, after), WITHIN_S)
-        records += [Record(*one) for one in page["records"]]
+        records += [MessageRecord(*one) for one in page["records"]]
         if page["is_all"]:
             return records
         after = page["last"]
@@ -61,7 +61,7 @@ async def write_on(made: Party, name: str, group: str, until_over: asyncio.Event
         number += 1
         try:
             await made.users[name].person.send(group, f"{name} {number}")
-        except Failed:
+        except RequestFailed:
             continue
         acknowledged.append(f"{name} {number}")
     return acknowledged
@@ -153,7 +153,7 @@ def test_a_screen_that_does_not_read_is_told_how_much_it_missed(chat: RunningCha
         users = {name: ["unread"] for name in ("ana", "luis")}
         async with party(chat, users) as made:
             heard: list[int] = []
-            frozen = Caller(chat.config, made.users["luis"].person.caller.who, made.sockets,
+            frozen = RpcClient(chat.config, made.users["luis"].person.caller.who, made.sockets,
                             lambda _, number: heard.append(number))  # fmt: skip
             await frozen.ask(MANAGER, Login())
             await made.users["ana"].person.login()

@@ -14,11 +14,11 @@ from urllib.parse import quote
 
 import pytest
 
-from nodes.chat.caller import Failed
-from nodes.chat.messages_file import Record
-from nodes.chat.person import NotKnown, User
+from nodes.chat.caller import RequestFailed
+from nodes.chat.messages_file import MessageRecord
+from nodes.chat.person import DeliveryUnknown, User
 from nodes.chat.principals import MANAGER
-from nodes.chat.storage import STORES, Storage
+from nodes.chat.storage import STORES, QuorumClient
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare
 from ops.cluster.observe import fetch_status
@@ -49,8 +49,8 @@ def second_screen(chat: RunningChat, made: Party, name: str) -> Guest[User]:
     return guest._replace(person=User(chat.config, name, made.sockets, guest.seen.append))
 
 
-async def stored(made: Party, group: str) -> list[Record]:
-    return list((await Storage(made.operator).read(group))[0])
+async def stored(made: Party, group: str) -> list[MessageRecord]:
+    return list((await QuorumClient(made.operator).read(group))[0])
 
 
 def test_a_phone_and_a_computer_both_see_everything(chat: RunningChat) -> None:
@@ -85,10 +85,10 @@ def test_a_message_that_was_perhaps_sent_is_sent_again_and_is_there_once(chat: R
             frozen = await asyncio.to_thread(chat.pids, STORES[:4])
             for pid in frozen:
                 chat.kill(pid, signal.SIGSTOP)
-            with pytest.raises(NotKnown) as failed:
+            with pytest.raises(DeliveryUnknown) as failed:
                 await ana.person.send("again", "is the lab open?")
             assert failed.value.code == "NOT_KNOWN"
-            with pytest.raises(NotKnown):
+            with pytest.raises(DeliveryUnknown):
                 await ana.person.send_again(failed.value.message)
             chat.thaw()
             for _ in range(2):
@@ -159,9 +159,9 @@ def test_nothing_is_missed_in_silence_when_the_manager_dies(chat: RunningChat) -
                     text = f"{name} {number}"
                     try:
                         await made.users[name].person.send("takeover", text)
-                    except NotKnown as failed:
+                    except DeliveryUnknown as failed:
                         await made.users[name].person.send_again(failed.message)
-                    except Failed:
+                    except RequestFailed:
                         continue  # nothing was sent
                     sent.append(text)
 
@@ -229,7 +229,7 @@ def test_numbers_rise_with_a_new_lock_service(chat: RunningChat, campus: Path) -
                     try:
                         await made.users["ana"].person.send("numbered", "after")
                         return
-                    except Failed:
+                    except RequestFailed:
                         pass
 
     asyncio.run(scenario())

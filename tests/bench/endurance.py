@@ -16,7 +16,7 @@ import click
 
 from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import Reply, ask_servers
+from nodes.rooms.clients.registrar import ServerReply, ask_servers
 from nodes.rooms.wire.schema import CloseRequest
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
@@ -91,7 +91,7 @@ def _close_terms(cluster: BenchCluster, terms: list[str]) -> None:
             request = CloseRequest(str(uuid4()), term)
             security = security_of(config, operator)
             reply = ask_servers(servers, request, CLOSED_WITHIN_US, context=context, security=security)
-            assert isinstance(reply, Reply), f"{term} was not closed: {reply}"
+            assert isinstance(reply, ServerReply), f"{term} was not closed: {reply}"
 
 
 if __name__ == "__main__":

@@ -20,9 +20,9 @@ from typing import Any, Final
 
 import click
 
-from nodes.chat.caller import Caller, Failed, calling, open_sockets
-from nodes.chat.messages_file import Record
-from nodes.chat.person import Event, NotKnown, User
+from nodes.chat.caller import RequestFailed, RpcClient, calling, open_sockets
+from nodes.chat.messages_file import MessageRecord
+from nodes.chat.person import ChatEvent, DeliveryUnknown, User
 from nodes.chat.principals import MANAGER, USER
 from nodes.chat.storage import STORES
 from nodes.chat.wire import Read
@@ -81,8 +81,8 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
     through: dict[str, float] = {}
     back, notices, missed = Counter[str](), Counter[str](), Counter[str]()
 
-    def screen(name: str) -> Callable[[Event], None]:
-        def see(event: Event) -> None:
+    def screen(name: str) -> Callable[[ChatEvent], None]:
+        def see(event: ChatEvent) -> None:
             if "text" in event.said:
                 people[name][event.said["text"]] += 1
             back[name] += event.kind == "BACK"
@@ -96,10 +96,10 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
             began_s = time.monotonic()
             try:
                 await user.send(GROUP, f"{name} {number}")
-            except NotKnown as failed:
+            except DeliveryUnknown as failed:
                 notices["NOT_KNOWN"] += 1
                 await _send_again(user, failed)
-            except Failed:
+            except RequestFailed:
                 continue
             through[f"{name} {number}"] = began_s
 
@@ -151,28 +151,28 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
     }
 
 
-async def _send_again(user: User, failed: NotKnown) -> None:
+async def _send_again(user: User, failed: DeliveryUnknown) -> None:
     """Until it is known that the message was sent."""
     while True:
         try:
             await user.send_again(failed.message)
             return
-        except NotKnown:
+        except DeliveryUnknown:
             pass
 
 
-async def _kept(operator: Caller) -> list[set[str]]:
+async def _kept(operator: RpcClient) -> list[set[str]]:
     """The texts that each store has."""
     return [{one.text for one in await _all_of(operator, store)} for store in STORES]
 
 
-async def _all_of(operator: Caller, store: str) -> list[Record]:
-    found: list[Record] = []
+async def _all_of(operator: RpcClient, store: str) -> list[MessageRecord]:
+    found: list[MessageRecord] = []
     while True:
         answer = await operator.ask(store, Read(GROUP, found[-1].number if found else 0), WITHIN_S)
         if not answer["records"]:
             return found
-        found += [Record(*one) for one in answer["records"]]
+        found += [MessageRecord(*one) for one in answer["records"]]
 
 
 def _is_any_after(through: Mapping[str, float], began_s: float) -> bool:

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from nodes.chat.caller import calling, open_sockets
-from nodes.chat.person import Event, User
+from nodes.chat.person import ChatEvent, User
 from nodes.chat.principals import MANAGER, USER
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.config.file import render
@@ -116,7 +116,7 @@ async def _measure_chat(config: ClusterConfig, screens: int, senders: int, secon
     """Each sender writes to a group of its own; all users are in all groups."""
     seen: dict[str, list[float]] = {}
 
-    def see(event: Event) -> None:
+    def see(event: ChatEvent) -> None:
         if "text" in event.said:
             seen.setdefault(event.said["text"], []).append(time.perf_counter())
 

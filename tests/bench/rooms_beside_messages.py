@@ -19,7 +19,7 @@ from typing import Final
 
 import click
 
-from nodes.chat.caller import Failed, calling, open_sockets
+from nodes.chat.caller import RequestFailed, calling, open_sockets
 from nodes.chat.person import User
 from nodes.chat.principals import MANAGER, USER
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
@@ -107,10 +107,10 @@ def _flood(chat: ClusterConfig, seconds: float, messages: dict[str, int]) -> Ite
 async def _write(chat: ClusterConfig, seconds: float, messages: dict[str, int]) -> None:
     names = [f"writer-{number}" for number in range(WRITERS)]
     async with calling(chat, OPERATOR) as operator:
-        with suppress(Failed):  # they are there since the first time
+        with suppress(RequestFailed):  # they are there since the first time
             await operator.ask(MANAGER, CreateGroup(GROUP), 10.0)
         for name in names:
-            with suppress(Failed):
+            with suppress(RequestFailed):
                 await add_person(chat, operator, Principal(USER, name), [GROUP])
     until_s = time.monotonic() + seconds
     with open_sockets() as sockets:
@@ -119,7 +119,7 @@ async def _write(chat: ClusterConfig, seconds: float, messages: dict[str, int]) 
         async def write(user: User) -> None:
             await user.login()
             while time.monotonic() < until_s:
-                with suppress(Failed):
+                with suppress(RequestFailed):
                     await user.send(GROUP, f"{next(_NUMBERS)}")
                     messages["flooded"] += 1
 

@@ -13,7 +13,7 @@ from nodes.rooms import principals
 from nodes.rooms.roles import PROGRAMS
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Security, Socket
+from nodes.transport.sockets import Context, Socket, SocketSecurity
 
 
 @dataclass(slots=True)
@@ -38,7 +38,7 @@ class Caller:
         config = load(Path(target.config_file), {}, {}, root=Path(target.root))
         own = principals.principal(target.own)
         self.faculty_id, _, program_id = own.name.partition("/")
-        self.security: Security = security_of(config, own)
+        self.security: SocketSecurity = security_of(config, own)
         if self.is_program:
             faculty = config.faculty(int(target.name))
             self.peer, self.endpoint = principals.faculty(faculty.id), faculty.endpoint

@@ -19,8 +19,8 @@ from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Fetch, Frame, Message
 from nodes.config.cluster import ClusterConfig, ConfigError, one_host
 from nodes.config.engine import EngineConfig
-from nodes.engine.jetstream import JetStream
-from nodes.engine.stream import Stream
+from nodes.engine.jetstream import JetStreamLink
+from nodes.engine.stream import LogStream
 from nodes.process.loop import Loop
 from tests.contract.chains import chain
 from tests.contract.engine_contract import CLUSTER, Engine, EngineContract, append, read, stands, what_follows
@@ -47,7 +47,7 @@ class Peer:
         self.heard: deque[Message] = deque()
         own = replace(config.servers[0], name=server)
         self.replica = SimpleNamespace(trouble=None)
-        self.link = JetStream(config, own, self.loop, self.replica, self._deliver)  # type: ignore[arg-type]
+        self.link = JetStreamLink(config, own, self.loop, self.replica, self._deliver)  # type: ignore[arg-type]
 
     def _deliver(self, message: Message, sender: str, now: ClockReading) -> None:
         self.heard.append(message)
@@ -74,12 +74,12 @@ class RealEngine(Engine):
         self.peers: dict[str, Peer] = {}
         self.manage(lambda stream: stream.create())
 
-    def manage(self, act: Callable[[Stream], Coroutine[Any, Any, Any]]) -> None:
+    def manage(self, act: Callable[[LogStream], Coroutine[Any, Any, Any]]) -> None:
         async def managed() -> None:
             async def on_error(error: Exception) -> None:
                 raise error
 
-            stream = Stream(self.engine, "test", on_error)
+            stream = LogStream(self.engine, "test", on_error)
             await stream.connect()
             await act(stream)
             await stream.close()
@@ -104,7 +104,7 @@ class RealEngine(Engine):
         return peer.heard.popleft()
 
     def forget(self) -> None:
-        async def again(stream: Stream) -> None:
+        async def again(stream: LogStream) -> None:
             first, _ = await stream.read(0)
             await stream.nats.jetstream().delete_stream(stream.name)
             await stream.create()

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from nodes.config import schema
-from nodes.config.cluster import PROFILES, TIMING_ORDERS, PartConfig, default_faculty
+from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default_faculty
 from nodes.config.engine import EngineConfig
 from nodes.config.file import load
 
@@ -92,10 +92,10 @@ def _web() -> str:
 
 
 def _parts() -> str:
-    return _part(PartConfig("", "", ""), schema.PART, name="", endpoint="", http="", data="")
+    return _part(ServiceConfig("", "", ""), schema.PART, name="", endpoint="", http="", data="")
 
 
-def _part(part: Any, keys: Mapping[str, schema.Key], **said: str) -> str:
+def _part(part: Any, keys: Mapping[str, schema.ConfigKey], **said: str) -> str:
     """The table of one part of the configuration; `said` are the defaults that are not one value."""
     values = asdict(part)
     return _table("default", keys, lambda name: said[name] if name in said else _shown(values[name]))
@@ -105,7 +105,7 @@ def _shown(value: object) -> str:
     return f"`{value.relative_to(ROOT) if isinstance(value, Path) else value}`"
 
 
-def _table(default_heads: str, keys: Mapping[str, schema.Key], default: Callable[[str], str]) -> str:
+def _table(default_heads: str, keys: Mapping[str, schema.ConfigKey], default: Callable[[str], str]) -> str:
     head = f"| key | {default_heads} | values | meaning |"
     rows = (f"| `{name}` | {default(name)} | {key.values} | {key.means} |" for name, key in keys.items())
     return "\n".join([head, "|---" * (head.count("|") - 1) + "|", *rows, ""])

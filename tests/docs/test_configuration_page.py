@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import ConfigError, Limits, Timing
+from nodes.config.cluster import ConfigError, RateLimits, TimingConfig
 from nodes.config.file import load
 from nodes.config.schema import LIMITS, TIMING
 from tests.docs.configuration_page import PAGE, TABLES, rewritten
@@ -25,8 +25,8 @@ def test_the_page_has_every_table() -> None:
 
 
 def test_every_time_and_limit_is_a_key() -> None:
-    assert {"profile", *(time.name for time in fields(Timing))} == TIMING.keys()
-    assert {limit.name for limit in fields(Limits)} == LIMITS.keys()
+    assert {"profile", *(time.name for time in fields(TimingConfig))} == TIMING.keys()
+    assert {limit.name for limit in fields(RateLimits)} == LIMITS.keys()
 
 
 def test_every_example_is_a_configuration(tmp_path: Path) -> None:

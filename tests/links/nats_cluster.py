@@ -19,7 +19,7 @@ from pathlib import Path
 
 from nodes.config.cluster import BOTH
 from nodes.config.engine import EngineConfig
-from nodes.engine.stream import Stream
+from nodes.engine.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import prepare
@@ -86,7 +86,7 @@ class Nats:
         async def asked() -> int:
             async def on_error(error: Exception) -> None: ...
 
-            stream = Stream(self.engine, "proof", on_error)
+            stream = LogStream(self.engine, "proof", on_error)
             await stream.connect()
             info = await stream.nats.jetstream().stream_info(stream.name)
             await stream.close()

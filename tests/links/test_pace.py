@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from es.replication.instant import ClockReading
-from nodes.rooms.clients.journal import Journal
-from nodes.rooms.clients.sustained_load import Pace
+from nodes.rooms.clients.journal import ResultJournal
+from nodes.rooms.clients.sustained_load import RequestPacer
 
 NOW = ClockReading(1_000_000, 0)
 REST_US = 50_000
 
 
 def test_a_rush_lasts_for_so_many_transactions() -> None:
-    journal = Journal()
-    pace = Pace(journal, REST_US)
+    journal = ResultJournal()
+    pace = RequestPacer(journal, REST_US)
     assert pace.next_us(NOW) == NOW.boot_us + REST_US
     journal.begun += 7
     pace.rush(2)
@@ -23,7 +23,7 @@ def test_a_rush_lasts_for_so_many_transactions() -> None:
 
 
 def test_a_rush_can_be_called_off() -> None:
-    pace = Pace(Journal(), REST_US)
+    pace = RequestPacer(ResultJournal(), REST_US)
     pace.rush(1_000)
     assert pace.next_us(NOW) == NOW.boot_us
     pace.rush(0)

@@ -24,7 +24,7 @@ import pytest
 
 from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.rooms import principals
-from nodes.rooms.clients.program import TimeLimit, ask
+from nodes.rooms.clients.program import AdaptiveTimeout, ask
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
@@ -70,7 +70,7 @@ class Client:
     def request(self):
         began_s = time.monotonic()
         reply = ask(
-            principals.faculty(1), self._endpoint, ProgramRequest("Algebra", 1, 0), TimeLimit(),
+            principals.faculty(1), self._endpoint, ProgramRequest("Algebra", 1, 0), AdaptiveTimeout(),
             context=self._sockets, security=self._security,
         )  # fmt: skip
         ended_s = time.monotonic()

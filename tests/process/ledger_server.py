@@ -15,26 +15,26 @@ from es.replication.instant import ClockReading
 from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys.cluster_keys import LOCAL, make_missing, nodes_of
-from nodes.keys.principals import NODES, PEOPLE, Kind, Principal
+from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind
 from nodes.process import logs
 from nodes.replication import server, witness
-from nodes.replication.application import Application, Front, Runtime
+from nodes.replication.application import Application, ApplicationFrontend, FrontendContext
 from nodes.replication.datadir import initialise
-from nodes.transport.door import Session
-from nodes.transport.encoding import Encoding, Unreadable, encode_map, parse
-from nodes.transport.roles import REQUESTS, Roles
+from nodes.transport.door import PeerSession
+from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
+from nodes.transport.roles import REQUESTS, RolePermissions
 
 TELLER: Final = Principal("teller", "ana")
-ROLES: Final = Roles(
-    {**NODES, **PEOPLE, "teller": Kind(is_plain, "teller:NAME")},
+ROLES: Final = RolePermissions(
+    {**NODES, **PEOPLE, "teller": PrincipalKind(is_plain, "teller:NAME")},
     {REQUESTS: {"teller": (Credit, ReadTotal), "auditor": (ReadTotal,)}},
 )
 
 
-class LedgerFront(Front):
+class LedgerFront(ApplicationFrontend):
     """Takes `{"id": "r1", "amount": 5}` and `{"ask": "total"}`, answers `{"total": 5}` or `{"refused": "…"}`."""
 
-    def __init__(self, runtime: Runtime) -> None:
+    def __init__(self, runtime: FrontendContext) -> None:
         self._replica = runtime.replica
 
     def on_ready(self, now: ClockReading) -> None:
@@ -49,7 +49,7 @@ class LedgerFront(Front):
         for session, answer, _ in effect.answers:
             self._say(session, total=answer.total if isinstance(answer, Credited) else answer)
 
-    def _say(self, session: Session, **answer: Any) -> None:
+    def _say(self, session: PeerSession, **answer: Any) -> None:
         self.door.send(session, b"", encode_map(answer, Encoding.JSON))
 
 
@@ -57,7 +57,7 @@ def command_of(payload: bytes) -> Credit | ReadTotal | None:
     """What a client asks for; None: there is no such thing."""
     try:
         asked = parse(payload).items
-    except Unreadable:
+    except UnreadablePayload:
         return None
     match asked:
         case [{"id": str(request_id), "amount": int(amount)}] if is_name(request_id):

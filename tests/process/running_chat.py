@@ -9,8 +9,8 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from nodes.chat.caller import Caller, Failed, Sockets, open_sockets
-from nodes.chat.person import Advertiser, Censor, Event, User
+from nodes.chat.caller import RequestFailed, RpcClient, Sockets, open_sockets
+from nodes.chat.person import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, MANAGER, USER
 from nodes.config.file import render
 from nodes.keys.principals import Principal
@@ -73,7 +73,7 @@ class Guest(NamedTuple, Generic[Role]):
     """Somebody with a screen, and what has been on it."""
 
     person: Role
-    seen: list[Event]
+    seen: list[ChatEvent]
 
     def texts(self) -> list[str]:
         """The messages and adverts, in order."""
@@ -94,7 +94,7 @@ class Party(NamedTuple):
     users: Mapping[str, Guest[User]]
     censors: Mapping[str, Guest[Censor]]
     advertisers: Mapping[str, Advertiser]
-    operator: Caller
+    operator: RpcClient
     sockets: Sockets
 
 
@@ -117,7 +117,7 @@ async def _party(
     advertisers: Sequence[str],
 ) -> AsyncIterator[Party]:  # fmt: skip
     config = chat.config
-    operator = Caller(config, OPERATOR, sockets)
+    operator = RpcClient(config, OPERATOR, sockets)
     for group in dict.fromkeys(group for own in users.values() for group in own):
         await operator.ask(MANAGER, CreateGroup(group), WITHIN_S)
     for name, own in users.items():
@@ -129,7 +129,7 @@ async def _party(
             await add_person(config, operator, Principal(role, name), ())
 
     def guest(role: type[Role], name: str) -> Guest[Role]:
-        seen: list[Event] = []
+        seen: list[ChatEvent] = []
         return Guest(role(config, name, sockets, seen.append), seen)
 
     made = Party(
@@ -143,7 +143,7 @@ async def _party(
         yield made
     finally:
         for guest_ in (*made.users.values(), *made.censors.values()):
-            with suppress(Failed):
+            with suppress(RequestFailed):
                 await (guest_.person.logout() if isinstance(guest_.person, User) else guest_.person.stop())
             await guest_.person.close()
         for advertiser in made.advertisers.values():

@@ -16,7 +16,14 @@ from es.replication.messages import Message, Register, pack, unpack, unpack_regi
 from nodes.replication import beats as wire_beats
 from nodes.rooms import wire
 from nodes.rooms.server import jobs as worker_jobs
-from nodes.rooms.wire.schema import Closed, Dropped, Invalid, Malformed, ProgramRequest, ReleaseRequest
+from nodes.rooms.wire.schema import (
+    DroppedMessage,
+    InvalidMessage,
+    Malformed,
+    ProgramRequest,
+    ReleaseRequest,
+    TermClosedReply,
+)
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Proposal, Reserve
 from tests.property.limits import COUNTS, IDS, TEXT_CHARS, field_broken, limit_broken
@@ -45,33 +52,33 @@ def check(decoder: Decoder, frame: bytes) -> None:
 # --- clients
 
 _NUMBERS: Final[dict[type, tuple[str, ...]]] = {
-    Reserve: COUNTS + IDS, ReleaseRequest: IDS, Proposal: ("vence",), Closed: ("reservas",),
+    Reserve: COUNTS + IDS, ReleaseRequest: IDS, Proposal: ("vence",), TermClosedReply: ("reservas",),
 }  # fmt: skip
 
 
-def _requests_fault(frame: bytes, decoded: wire.Decoded[Any]) -> str | None:
+def _requests_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
     tagged = [worker_jobs.tagged(message) for message in decoded.messages]
     if [worker_jobs.untagged(one) for one in worker_jobs.unpack(worker_jobs.pack(tagged))] != decoded.messages:
         return "a worker hands on something else"
     return _messages_fault(frame, decoded, wire.decode_requests)
 
 
-def _answers_fault(frame: bytes, decoded: wire.Decoded[Any]) -> str | None:
+def _answers_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
     return _messages_fault(frame, decoded, wire.decode_answers)
 
 
-def _closing_fault(frame: bytes, decoded: wire.Decoded[Any]) -> str | None:
+def _closing_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
     return _messages_fault(frame, decoded, wire.decode_closing)
 
 
 def _messages_fault(
-    frame: bytes, decoded: wire.Decoded[Any], again: Callable[[bytes], wire.Decoded[Any]]
+    frame: bytes, decoded: wire.DecodedPayload[Any], again: Callable[[bytes], wire.DecodedPayload[Any]]
 ) -> str | None:
     if not decoded.messages:
         return "nothing in it is answered or counted"
     accepted: dict[int, tuple[str, ...]] = {}
     for at, message in enumerate(decoded.messages):
-        if isinstance(message, Dropped | Invalid):
+        if isinstance(message, DroppedMessage | InvalidMessage):
             if fault := _refusal_fault(message, decoded.encoding):
                 return fault
             continue
@@ -83,7 +90,7 @@ def _messages_fault(
 
 def _refusal_fault(message: Malformed, encoding: Encoding) -> str | None:
     """A refusal is counted under a known reason, or answered with something that a client can read."""
-    if isinstance(message, Dropped):
+    if isinstance(message, DroppedMessage):
         return None if message.why in wire.WHYS else f"there is no counter for {message.why!r}"
     answer = message.as_res()
     answered = wire.decode_answers(wire.encode(answer, encoding)).messages
@@ -94,7 +101,7 @@ def _refusal_fault(message: Malformed, encoding: Encoding) -> str | None:
 
 def _program_request_fault(frame: bytes, decoded: tuple[ProgramRequest | Malformed, Encoding]) -> str | None:
     message, encoding = decoded
-    if isinstance(message, Dropped | Invalid):
+    if isinstance(message, DroppedMessage | InvalidMessage):
         return _refusal_fault(message, encoding)
     if wire.decode_program_request(wire.encode(message, encoding)) != (message, encoding):
         return "a request does not come back as it was"
@@ -104,7 +111,7 @@ def _program_request_fault(frame: bytes, decoded: tuple[ProgramRequest | Malform
 # --- heartbeats
 
 
-def _beat_fault(frame: bytes, beat: wire_beats.Beat | None) -> str | None:
+def _beat_fault(frame: bytes, beat: wire_beats.ServerHeartbeat | None) -> str | None:
     if beat is None:
         return None
     if wire_beats.decode_node_beat(wire_beats.encode_node_beat(beat)) != beat:

@@ -21,7 +21,7 @@ from hypothesis import strategies as st
 from es.codec import HASH_BYTES, LogEntry, encode_batch
 from es.log.checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
 from es.replication.messages import Member, Message, Register, members, pack
-from nodes.replication.beats import Beat, encode_node_beat
+from nodes.replication.beats import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
 from ops.lab.outcome import Failure, Outcome
@@ -74,7 +74,7 @@ of_nodes = st.one_of(
     between_nodes, checkpoints, batches.map(lambda batch: batch.data), registers.map(lambda register: register.pack())
 )
 beats = st.builds(
-    Beat, st.just("a"), st.sampled_from(["primary", "backup"]), numbers, numbers, st.booleans(),
+    ServerHeartbeat, st.just("a"), st.sampled_from(["primary", "backup"]), numbers, numbers, st.booleans(),
     st.just("tcp://127.0.0.1:1"), st.sampled_from([(), ("a",), ("a", "b")]),
 ).map(encode_node_beat)  # fmt: skip
 

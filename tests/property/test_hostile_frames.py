@@ -10,7 +10,7 @@ import msgpack
 import pytest
 from hypothesis import given, settings
 
-from nodes.rooms.wire.schema import Dropped, Invalid
+from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport.encoding import SINGLE_BYTES_MAX
 from tests.property.decoders import DECODERS, Decoder, check
 from tests.property.hostile_frames import beats, check_cost, crafted, frames, of_clients, of_nodes
@@ -57,7 +57,7 @@ def _accepts(decoder: Decoder, frame: bytes) -> bool:
     except decoder.refuses:
         return False
     message = value[0] if type(value) is tuple else getattr(value, "messages", [value])[0]
-    return message is not None and not isinstance(message, Dropped | Invalid)
+    return message is not None and not isinstance(message, DroppedMessage | InvalidMessage)
 
 
 def _makes_room_for_what_is_promised(frame: bytes) -> object:

@@ -18,13 +18,13 @@ from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
 from nodes.rooms.roles import PROGRAMS, ROLES
 from nodes.transport import roles, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.curve import Curve
+from nodes.transport.curve import CurveSecurity
 from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket
 
 A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
 ANYWHERE = "tcp://127.0.0.1:*"
-DOORS: dict[str, tuple[Principal, Callable[[Context, str, Curve], Socket]]] = {
+DOORS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
     roles.REQUESTS: (A, sockets.request_router),
     roles.HEARTBEATS: (A, sockets.heartbeat_pub),
     roles.BATCHES: (A, sockets.batch_pub),
@@ -35,7 +35,7 @@ DOORS: dict[str, tuple[Principal, Callable[[Context, str, Curve], Socket]]] = {
 }
 """Whose each is."""
 
-CALLERS: dict[str, tuple[Principal, Callable[[Context, str, Curve], Socket]]] = {
+CALLERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
     roles.REQUESTS: (F1, lambda context, endpoint, own: sockets.request_dealer(context, endpoint, A, own)),
     roles.HEARTBEATS: (F1, lambda context, endpoint, own: sockets.heartbeat_sub(context, endpoint, b"", A, own)),
     roles.BATCHES: (B, lambda context, endpoint, own: sockets.batch_sub(context, endpoint, A, own)),
@@ -61,7 +61,7 @@ class Process:
     """What one principal listens with; nobody is asked in it before `begin_to_ask`."""
 
     def __init__(self, keys: Path, own: Principal, stack: ExitStack) -> None:
-        self.security = Curve(keys, own, NAMES)
+        self.security = CurveSecurity(keys, own, NAMES)
         self.context, self.loop = sockets.context(), Loop()
         self._stack = stack
         stack.callback(self.context.term)
@@ -90,7 +90,7 @@ def handshakes(keys: Path, endpoints: Mapping[str, str], stack: ExitStack) -> di
     context, told = sockets.context(), {}
     stack.callback(context.term)
     for door, (own, call) in CALLERS.items():
-        caller = call(context, endpoints[door], Curve(keys, own, NAMES))
+        caller = call(context, endpoints[door], CurveSecurity(keys, own, NAMES))
         stack.callback(caller.close)
         told[door] = caller.get_monitor_socket(zmq.EVENT_HANDSHAKE_SUCCEEDED)
         stack.callback(told[door].close)

@@ -14,7 +14,7 @@ import zmq
 from nodes.keys import principals
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
-from nodes.transport.curve import Curve
+from nodes.transport.curve import CurveSecurity
 from ops.cluster.observe import process_names
 from ops.lab.drills.tcp_relay import Relay, Way
 from tests.process.running_cluster import metrics, wait_for
@@ -136,7 +136,7 @@ class Recorded:
         relay = Relay(self.port, self._pass)
         stack.callback(relay.close)
         context = stack.enter_context(sockets.context())
-        own = Curve(cluster.config.keys, FACULTY, [server.name for server in cluster.config.servers])
+        own = CurveSecurity(cluster.config.keys, FACULTY, [server.name for server in cluster.config.servers])
         self.socket = sockets.request_dealer(context, f"tcp://127.0.0.1:{relay.port}", principals.server(active), own)
         stack.callback(self.socket.close)
 

@@ -9,11 +9,11 @@ from es.names import is_name
 from nodes.config.file import load
 from nodes.keys.principals import NODES, PEOPLE
 from nodes.replication import server
-from nodes.replication.application import Application, Front
-from nodes.transport.roles import REQUESTS, Roles
+from nodes.replication.application import Application, ApplicationFrontend
+from nodes.transport.roles import REQUESTS, RolePermissions
 
 
-class Desk(Front):
+class Desk(ApplicationFrontend):
     def __init__(self, runtime):
         self.replica = runtime.replica
 
@@ -30,5 +30,5 @@ class Desk(Front):
             self.door.send(session, b"", str(locker).encode())
 
 
-roles = Roles({**NODES, **PEOPLE}, {REQUESTS: {"operator": (str,)}})
+roles = RolePermissions({**NODES, **PEOPLE}, {REQUESTS: {"operator": (str,)}})
 server.run(load(Path("cluster/aulario.toml"), {}, {}), sys.argv[1], Application(Lockers(100), Desk, roles))

@@ -29,7 +29,7 @@ _LENGTH_BYTES: Final = 2
 RECORD_BYTES_MAX: Final = _LENGTH_BYTES + CHECKPOINT_BYTES_MAX
 
 
-class Records(NamedTuple):
+class CheckpointFileContents(NamedTuple):
     """The checkpoints in a file. `torn` is the offset at which invalid data starts, or None if there is none."""
 
     signed: tuple[SignedCheckpoint, ...]
@@ -52,7 +52,7 @@ def record(signed: SignedCheckpoint) -> bytes:
     return len(encoded).to_bytes(_LENGTH_BYTES, "big") + encoded
 
 
-def read(path: Path, bytes_max: int) -> Records | None:
+def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
     """Read records up to the first invalid one, without checking signatures.
 
     Return None if the file does not exist. Raises OSError.
@@ -68,13 +68,13 @@ def read(path: Path, bytes_max: int) -> Records | None:
         begin = at + _LENGTH_BYTES
         end = begin + int.from_bytes(content[at:begin], "big")
         if not begin < end <= min(len(content), begin + CHECKPOINT_BYTES_MAX):
-            return Records(tuple(found), at)
+            return CheckpointFileContents(tuple(found), at)
         try:
             found.append(decode(content[begin:end]))
         except RemoteProtocolError:
-            return Records(tuple(found), at)
+            return CheckpointFileContents(tuple(found), at)
         at = end
-    return Records(tuple(found), None)
+    return CheckpointFileContents(tuple(found), None)
 
 
 def create(path: Path) -> None:

@@ -24,7 +24,7 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger
 from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path
-from nodes.replication.checkpoints.keeper import UNSIGNED, CheckpointKeeper
+from nodes.replication.checkpoints.keeper import UNSIGNED, PeerCheckpointStore
 from nodes.replication.checkpoints.schedule import CheckpointSchedule
 from nodes.replication.checkpoints.writer import CheckpointWriter
 
@@ -35,7 +35,7 @@ AHEAD_EVENTS_MAX: Final = 1 << 20
 """A peer's checkpoint is stored only if it is at most this many events ahead of the local log."""
 
 
-class Checkpoints:
+class CheckpointIssuer:
     """Sign and exchange the checkpoints of one server.
 
     Create this before the server opens a port. Raises LogContradicted if the log does not match the checkpoints that
@@ -56,7 +56,7 @@ class Checkpoints:
         if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
             self._schedule.committed(head_of(committed), now_us=0)
         self._writer = CheckpointWriter(own.data)
-        self.keeper = CheckpointKeeper(
+        self.keeper = PeerCheckpointStore(
             own.data, config.cluster_id, others, self._keys, self._writer.keep, self._is_plausible
         )
 

@@ -46,7 +46,7 @@ Kept = dict[str, SignedCheckpoint]
 """Checkpoints of one node by incarnation."""
 
 
-class CheckpointKeeper:
+class PeerCheckpointStore:
     """Validate and store the checkpoints of the servers `names` in the data directory `data`.
 
     `store` writes one server's checkpoints to disk without blocking. `is_plausible` rejects a checkpoint that is too

@@ -16,7 +16,7 @@ INTERVAL_US: Final = 100_000
 """The minimum time between signatures, which keeps their cost far below one percent of a core."""
 
 
-class Due(NamedTuple):
+class DueCheckpoint(NamedTuple):
     """A log position to sign. If `lasting` is true, the checkpoint is also appended to the history."""
 
     head: LogHead
@@ -60,12 +60,12 @@ class CheckpointSchedule:
         at_us = self._uncovered_us if self._lasting() else self._uncovered_us + DELAY_US
         return max(at_us, self._signed_us + INTERVAL_US)
 
-    def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> Due | None:
+    def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
         """Return the position to sign now, if any, and mark it as signed. With `last`, ignore the delays."""
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None
-        due = Due(self._newest, self._lasting())
+        due = DueCheckpoint(self._newest, self._lasting())
         self._signed, self._signed_us = self._newest, now_us
         if due.lasting:
             self._kept = self._newest

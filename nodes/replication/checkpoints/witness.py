@@ -10,7 +10,7 @@ from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Message
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.signing_keys import SigningKeys
-from nodes.replication.checkpoints.keeper import CheckpointKeeper
+from nodes.replication.checkpoints.keeper import PeerCheckpointStore
 from nodes.replication.checkpoints.writer import CheckpointWriter
 
 KEYS_US: Final = 1_000_000
@@ -29,7 +29,7 @@ class WitnessCheckpoints:
         self._writer = CheckpointWriter(config.witness.data)
         self._names = frozenset(server.name for server in config.servers)
         self._cluster_id = config.cluster_id
-        self.keeper = CheckpointKeeper(
+        self.keeper = PeerCheckpointStore(
             config.witness.data, config.cluster_id, self._names, self._keys, self._writer.keep,
             lambda checkpoint: checkpoint.epoch <= epoch(),
         )  # fmt: skip

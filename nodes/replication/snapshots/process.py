@@ -1,6 +1,6 @@
 """The process that writes a server's snapshots: `python -m nodes.replication.snapshots.process`.
 
-It reads a pickled `Job` from standard input.
+It reads a pickled `SnapshotJob` from standard input.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from nodes.process.priority import use_idle_priority
 from nodes.replication.snapshots.files import SnapshotFiles
 
 
-class Job(NamedTuple):
+class SnapshotJob(NamedTuple):
     """The input of the snapshot process: empty `projections`, the signing key's `seed`, and the `server`'s pid."""
 
     files: SnapshotFiles
@@ -29,7 +29,7 @@ class Job(NamedTuple):
     server: int
 
 
-def write_snapshots(job: Job) -> None:
+def write_snapshots(job: SnapshotJob) -> None:
     """Write a snapshot of each projection at the log's commit point, starting from its previous snapshot.
 
     Raises EsError, OSError or SnapshotUnusable.
@@ -47,7 +47,7 @@ def write_snapshots(job: Job) -> None:
 
 def main() -> None:
     """Run the job from standard input. Exit with a message if it fails, and immediately if the server exits."""
-    job: Job = pickle.load(sys.stdin.buffer)
+    job: SnapshotJob = pickle.load(sys.stdin.buffer)
     die_with_parent(job.server)
     try:
         write_snapshots(job)

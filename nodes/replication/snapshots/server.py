@@ -28,7 +28,7 @@ from nodes.process.memory_file import memory_file
 from nodes.replication import datadir
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.process import Job
+from nodes.replication.snapshots.process import SnapshotJob
 
 EVENTS: Final = 10_000
 """The number of new events that triggers new snapshots. Replaying that many at startup takes less than a second."""
@@ -37,7 +37,7 @@ PAUSES: Final = 9
 """After writing snapshots, wait this many times as long as that took, so that it uses at most a tenth of the time."""
 
 
-class Snapshots:
+class SnapshotManager:
     """Manage the snapshots of one server.
 
     Call `open_log` first, `state` whenever the state must be rebuilt, and `on_turn` several times per second.
@@ -121,7 +121,7 @@ class Snapshots:
             self._process.wait()
 
     def _start_process(self) -> subprocess.Popen[bytes]:
-        job = Job(self._files(), self._application.projections(), self._seed, os.getpid())
+        job = SnapshotJob(self._files(), self._application.projections(), self._seed, os.getpid())
         command = [sys.executable, "-m", "nodes.replication.snapshots.process"]
         with memory_file() as file:
             pickle.dump(job, file)

@@ -9,12 +9,12 @@ import zmq
 from nodes.keys.principals import Principal
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.interrupts import interruptible
-from nodes.rooms.clients.watch import REFUSED_US, Watch
+from nodes.rooms.clients.watch import REFUSED_US, AuthMonitor
 from nodes.transport import sockets
-from nodes.transport.sockets import Context, Security
+from nodes.transport.sockets import Context, SocketSecurity
 
 
-class Attempted(NamedTuple):
+class AttemptResult(NamedTuple):
     """The outcome of one attempt.
 
     answer       the reply, or None if none arrived in time
@@ -37,16 +37,16 @@ def attempt(
     payload: bytes,
     until_us: int,
     context: Context,
-    security: Security,
+    security: SocketSecurity,
     there_by_us: int | None = None,
-) -> Attempted:
+) -> AttemptResult:
     """Send `payload` once and wait for the reply until `until_us` (boot time in µs).
 
     Give up at `there_by_us` if nothing is listening by then. Also give up early if the faculty disconnects or rejects
     the key. Each attempt uses a new socket, because a REQ socket cannot resend an unanswered request.
     """
     socket, events = sockets.watched_req(context, endpoint, faculty, security)
-    monitor, answer = Watch(events), None
+    monitor, answer = AuthMonitor(events), None
     refused_us = read_clock().boot_us + REFUSED_US
     poller = zmq.Poller()
     poller.register(socket, zmq.POLLIN)
@@ -71,4 +71,4 @@ def attempt(
     finally:
         socket.close()
         monitor.close()
-    return Attempted(answer, ended_us, monitor.was_let_in, monitor.is_refused, monitor.was_there)
+    return AttemptResult(answer, ended_us, monitor.was_let_in, monitor.is_refused, monitor.was_there)

@@ -12,14 +12,14 @@ from projections.rooms.checker import ObservedAllocation
 from projections.rooms.commands import ACCEPTED, INVALID
 
 
-class NewResult(NamedTuple):
+class FirstResultOfEpoch(NamedTuple):
     """The epoch and arrival time of the first result that was decided in a newer epoch."""
 
     epoch: int
     boot_us: int
 
 
-class Journal:
+class ResultJournal:
     """Record each definite result once, along with any replies that contradict the protocol."""
 
     def __init__(self) -> None:
@@ -28,7 +28,7 @@ class Journal:
         self.accepted: list[ObservedAllocation] = []
         self.spans: list[RequestSpan] = []
         self.contradictions: list[str] = []
-        self.new_result: NewResult | None = None
+        self.new_result: FirstResultOfEpoch | None = None
         self._awaited_epoch: int | None = None
 
     def await_epoch_after(self, epoch: int) -> None:
@@ -51,7 +51,7 @@ class Journal:
             seen = ObservedAllocation(res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch)
             self.accepted.append(seen)
         if self._awaited_epoch is not None and receipt.epoch > self._awaited_epoch and self.new_result is None:
-            self.new_result = NewResult(receipt.epoch, ended_us)
+            self.new_result = FirstResultOfEpoch(receipt.epoch, ended_us)
 
     def saw_again(self, faculty_id: int, first: Res, second: Res) -> None:
         """Record a contradiction if a repeated request returned a different result than the first time."""

@@ -13,7 +13,7 @@ from nodes.rooms.clients.attempt import attempt
 from nodes.rooms.clients.watch import not_reached
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, Security
+from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
 
 CLASSROOMS_DRAWN: Final = (7, 10)
@@ -24,7 +24,7 @@ ATTEMPTS_MAX: Final = 3
 """Maximum attempts per request within its timeout. Each uses a new connection and the same transaction id."""
 
 
-class TimeLimit:
+class AdaptiveTimeout:
     """An adaptive timeout: the smoothed round-trip time plus 4 × its mean deviation, clamped to a range.
 
     This is TCP's estimator (RFC 6298, gains 1/8 and 1/4). Until the first measurement the timeout is `max_us`, whose
@@ -97,7 +97,7 @@ def draw_request(random: Random, program: str, term: str | None = None) -> Progr
     return ProgramRequest(program, random.randint(*CLASSROOMS_DRAWN), random.randint(*LABS_DRAWN), term)
 
 
-class Asking:
+class RequestRetryState:
     """The retry state of one request. It uses no socket or clock.
 
     Every attempt sends the same `payload` on a new connection, and the outcome updates `limit`. A transaction id is
@@ -106,7 +106,7 @@ class Asking:
     """
 
     def __init__(
-        self, request: ProgramRequest, limit: TimeLimit, now_us: int, encoding: Encoding = Encoding.MSGPACK
+        self, request: ProgramRequest, limit: AdaptiveTimeout, now_us: int, encoding: Encoding = Encoding.MSGPACK
     ) -> None:
         self.transaction_id = str(uuid4()) if request.transaction_id is None else request.transaction_id
         self.payload = wire.encode(request._replace(transaction_id=self.transaction_id), encoding)
@@ -162,10 +162,10 @@ def ask(
     faculty: Principal,
     endpoint: str,
     request: ProgramRequest,
-    limit: TimeLimit,
+    limit: AdaptiveTimeout,
     *,
     context: Context,
-    security: Security,
+    security: SocketSecurity,
     encoding: Encoding = Encoding.MSGPACK,
 ) -> ProgramReply | NoAnswer:
     """Send a request to `faculty` at `endpoint` and wait at most `limit.us` for the result, updating `limit`.
@@ -175,7 +175,7 @@ def ask(
     timeout if no handshake ever succeeded.
     """
     began_us = read_clock().boot_us
-    asking = Asking(request, limit, began_us, encoding)
+    asking = RequestRetryState(request, limit, began_us, encoding)
     was_let_in = was_there = False
     in_doubt = None
     while (until_us := asking.next_attempt()) is not None:

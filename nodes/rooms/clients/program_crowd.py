@@ -16,11 +16,11 @@ from es.replication.instant import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms import principals
-from nodes.rooms.clients.journal import Journal
-from nodes.rooms.clients.program import Asking, NoAnswer, ProgramReply, TimeLimit
+from nodes.rooms.clients.journal import ResultJournal
+from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
-from nodes.transport.sockets import Context, Security, Socket
+from nodes.transport.sockets import Context, Socket, SocketSecurity
 from projections.rooms.commands import LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.timings import DEFINITE, FinalReply
 
@@ -29,7 +29,7 @@ SLACK_US: Final = 2_000_000
 """A program's minimum timeout, and the margin that its maximum timeout adds to the faculty's reply deadline."""
 
 
-class Wish(NamedTuple):
+class PendingRequest(NamedTuple):
     """A request that a client will send, and the faculty to send it to."""
 
     faculty: FacultyConfig
@@ -38,12 +38,12 @@ class Wish(NamedTuple):
 
 def run_crowd(
     config: ClusterConfig,
-    wishes: Iterable[Wish],
+    wishes: Iterable[PendingRequest],
     in_flight_max: int,
     context: Context,
-    security_of: Callable[[int], Security],
+    security_of: Callable[[int], SocketSecurity],
     on_told: Callable[[FinalReply], None],
-    journal: Journal | None = None,
+    journal: ResultJournal | None = None,
     *,
     on_result: Callable[[int, Res], bool] = lambda *_: True,
     stops_on_signals: bool = False,
@@ -57,7 +57,7 @@ def run_crowd(
     stops_on_signals   stop early on SIGINT or SIGTERM, leaving the outcome of in-flight requests unknown
     """
     runner = _ConcurrentRunner(
-        config, wishes, in_flight_max, context, security_of, on_told, journal or Journal(), on_result
+        config, wishes, in_flight_max, context, security_of, on_told, journal or ResultJournal(), on_result
     )
     if stops_on_signals:
         runner.loop.stop_on_signals()
@@ -74,18 +74,18 @@ class _ConcurrentRunner:
     def __init__(
         self,
         config: ClusterConfig,
-        requests: Iterable[Wish],
+        requests: Iterable[PendingRequest],
         in_flight_max: int,
         context: Context,
-        security_of: Callable[[int], Security],
+        security_of: Callable[[int], SocketSecurity],
         on_outcome: Callable[[FinalReply], None],
-        journal: Journal,
+        journal: ResultJournal,
         on_result: Callable[[int, Res], bool],
     ) -> None:
         self.loop = Loop()
         self.context = context
         self.security_of = security_of
-        self.limit = TimeLimit(SLACK_US, config.timing.answer_ms * 1_000 + SLACK_US)
+        self.limit = AdaptiveTimeout(SLACK_US, config.timing.answer_ms * 1_000 + SLACK_US)
         self.outcomes: list[FinalReply] = []
         self.journal = journal
         self.on_result = on_result
@@ -127,11 +127,11 @@ class _ConcurrentRunner:
 class _ProgramCall:
     """A program that sends a single request and retries it as necessary."""
 
-    def __init__(self, runner: _ConcurrentRunner, pending: Wish) -> None:
+    def __init__(self, runner: _ConcurrentRunner, pending: PendingRequest) -> None:
         self._runner = runner
         self._faculty, self._request = pending
         self._socket: Socket | None = None
-        self._retry_state: Asking
+        self._retry_state: RequestRetryState
         self._tries = self._attempts = 0
         self._began_us = read_clock().boot_us
         self.until_us = 0
@@ -139,7 +139,7 @@ class _ProgramCall:
     def begin(self) -> None:
         """Start or restart the request, always with the same transaction id."""
         self._tries += 1
-        self._retry_state = Asking(self._request, self._runner.limit, read_clock().boot_us)
+        self._retry_state = RequestRetryState(self._request, self._runner.limit, read_clock().boot_us)
         self._request = self._request._replace(transaction_id=self._retry_state.transaction_id)
         self.attempt()
 

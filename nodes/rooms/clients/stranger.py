@@ -18,7 +18,7 @@ from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import roles, sockets
 from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, Security, Socket
+from nodes.transport.sockets import Context, Socket, SocketSecurity
 from projections.rooms.commands import Reserve
 
 PATIENCE_US: Final = 1_000_000
@@ -30,7 +30,7 @@ _SOL: Final = Reserve("stranger", 1, "stranger", 1, "stranger", "stranger", 1, 0
 _ANYTHING: Final = b"\x00"
 
 
-class Handshake(NamedTuple):
+class HandshakeAttempt(NamedTuple):
     """The result of probing one port: the listener's name, its process's HTTP endpoint, and whether it replied."""
 
     door: str
@@ -57,18 +57,20 @@ class UnauthenticatedClient:
         socket.set(zmq.CURVE_SECRETKEY, self._secret)
 
 
-Stranger, Knock = UnauthenticatedClient, Handshake
+Stranger, Knock = UnauthenticatedClient, HandshakeAttempt
 """Former names, kept for compatibility."""
 
 
-def knock(config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, context: Context) -> list[Handshake]:
+def knock(
+    config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, context: Context
+) -> list[HandshakeAttempt]:
     """Probe every listener of one server, one faculty and the witness with an unknown key.
 
     All ports are probed in parallel, and replies are collected for PATIENCE_US. The cluster must use CURVE security.
     """
     client = UnauthenticatedClient(AllowList(config.keys))
     owner = principals.server(server.name)
-    probes: list[tuple[str, str, Callable[[Security], Socket], list[bytes]]] = [
+    probes: list[tuple[str, str, Callable[[SocketSecurity], Socket], list[bytes]]] = [
         (PROGRAMS, faculty.http,
          lambda s: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), s),
          [wire.encode(_PROGRAM, Encoding.JSON)]),
@@ -97,4 +99,4 @@ def knock(config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, c
         until_us = read_clock().boot_us + PATIENCE_US
         while read_clock().boot_us < until_us:
             answered |= {socket for socket, _ in poller.poll(POLL_MS)}
-        return [Handshake(listener, http, socket in answered) for socket, (listener, http) in probed.items()]
+        return [HandshakeAttempt(listener, http, socket in answered) for socket, (listener, http) in probed.items()]

@@ -23,7 +23,7 @@ from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.beats import NODE_TOPIC, decode_node_beat
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.journal import Journal
+from nodes.rooms.clients.journal import ResultJournal
 from nodes.rooms.cluster_keys import ensure_keys
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
@@ -78,13 +78,13 @@ class _TermNames:
         return f"{self._prefix}-{self._begun // TERM_TRANSACTIONS % TERMS_MAX}"
 
 
-class Pace:
+class RequestPacer:
     """Decide when clients may start their next transactions.
 
     `rush` and `next_us` run in different threads. No lock is needed, because each field has a single writer.
     """
 
-    def __init__(self, journal: Journal, rest_us: int) -> None:
+    def __init__(self, journal: ResultJournal, rest_us: int) -> None:
         self._journal = journal
         self._rest_us = rest_us
         self._rushed_until_begun = 0
@@ -115,8 +115,8 @@ class _LoadContext(NamedTuple):
     context: Context
     config: ClusterConfig
     terms: _TermNames
-    journal: Journal
-    pace: Pace
+    journal: ResultJournal
+    pace: RequestPacer
     rng: random.Random
 
 
@@ -135,8 +135,8 @@ class SustainedLoad:
         ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(clients)))
         self._loop = Loop()
         self._context = sockets.context()
-        self.journal = Journal()
-        self._pace = Pace(self.journal, rest_ms * 1_000)
+        self.journal = ResultJournal()
+        self._pace = RequestPacer(self.journal, rest_ms * 1_000)
         shared = _LoadContext(
             self._loop, self._context, config, _TermNames(f"load-{seed}"), self.journal, self._pace, random.Random(seed)
         )

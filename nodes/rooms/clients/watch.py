@@ -44,7 +44,7 @@ def not_reached(transaction_id: str, called: Sequence[str]) -> Res:
     return Res(transaction_id, UNAVAILABLE, NOT_REACHED, sentence)
 
 
-class Watch:
+class AuthMonitor:
     """Monitor the successive connections of one client socket to detect a rejected key.
 
     Each connection's descriptor is duplicated, so that it can still be inspected after libzmq has closed its own copy.

@@ -10,13 +10,13 @@ import zmq
 from es.replication.instant import ClockReading
 from nodes.process.loop import drain
 from nodes.rooms.faculty.shell import FacultyShell
-from nodes.rooms.faculty.uplinks import LastingConnections
+from nodes.rooms.faculty.uplinks import PersistentConnections
 from nodes.transport.sockets import send_parts
 
 PATTERN: Final = "async"
 
 
-class DealerUplink(LastingConnections):
+class DealerUplink(PersistentConnections):
     """Send requests on the shell's persistent connections, one to each server."""
 
     def __init__(self, shell: FacultyShell) -> None:

@@ -11,14 +11,14 @@ import zmq
 from es.replication.instant import ClockReading
 from nodes.keys import principals
 from nodes.rooms.faculty.shell import FacultyShell
-from nodes.rooms.faculty.uplinks import CONNECTIONS_MAX, FreshConnections
+from nodes.rooms.faculty.uplinks import CONNECTIONS_MAX, PerRequestConnections
 from nodes.transport import sockets
 from nodes.transport.sockets import Socket
 
 PATTERN: Final = "lbb"
 
 
-class ReqUplink(FreshConnections[Socket]):
+class ReqUplink(PerRequestConnections[Socket]):
     """Send each transaction on its own socket. The shell's persistent connections only show if a server is up."""
 
     def __init__(self, shell: FacultyShell, connections_max: int = CONNECTIONS_MAX) -> None:

@@ -16,7 +16,7 @@ ENDED_MAX: Final = 20_000
 """How many other finished transactions are remembered: far more than can finish while one response is in transit."""
 
 
-class Past(NamedTuple):
+class FinishedTransaction(NamedTuple):
     """An earlier request with a transaction id.
 
     `stands` is whether the servers stored a result for it, or None if that is unknown. The other fields are copied
@@ -35,14 +35,14 @@ class Past(NamedTuple):
         return self.stands is None or (self.stands and self.unanswered > 0)
 
 
-class PastTransactions:
+class FinishedTransactions:
     """Finished transactions by id: the last `UNSURE_MAX` that ended UNKNOWN and the last `ENDED_MAX` others."""
 
     def __init__(self) -> None:
-        self._unsure: dict[str, Past] = {}
-        self._ended: dict[str, Past] = {}
+        self._unsure: dict[str, FinishedTransaction] = {}
+        self._ended: dict[str, FinishedTransaction] = {}
 
-    def of(self, transaction_id: str) -> Past | None:
+    def of(self, transaction_id: str) -> FinishedTransaction | None:
         """Return the last request with this id, preferring one that ended UNKNOWN."""
         return self._unsure.get(transaction_id) or self._ended.get(transaction_id)
 
@@ -61,11 +61,13 @@ class PastTransactions:
         _remember(self._unsure, UNSURE_MAX, transaction, stands=None)
 
 
-def _remember(past: dict[str, Past], past_max: int, transaction: Transaction, stands: bool | None) -> None:
+def _remember(
+    past: dict[str, FinishedTransaction], past_max: int, transaction: Transaction, stands: bool | None
+) -> None:
     """Add the transaction as the newest entry, and evict the oldest if there are more than `past_max`."""
     transaction_id = transaction.reserve.transaction_id
     past.pop(transaction_id, None)
-    past[transaction_id] = Past(
+    past[transaction_id] = FinishedTransaction(
         transaction.reserve, stands, transaction.unanswered, transaction.foreign, transaction.stood
     )
     if len(past) > past_max:

@@ -9,11 +9,11 @@ from typing import Final, NamedTuple
 from es.log.directory_lock import DirectoryLock
 from es.replication.instant import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
-from nodes.keys.followed_keys import FollowedKeys
-from nodes.process.exporter import Exporter, registry_of
+from nodes.keys.followed_keys import AllowListWatcher
+from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger, set_log_node
 from nodes.process.loop import Loop, run_process
-from nodes.process.shared_loop import LoopPart, SharedLoopParticipant
+from nodes.process.shared_loop import SharedLoopParticipant, SharedLoopView
 from nodes.rooms import principals
 from nodes.rooms.faculty import async_pattern, lbb_pattern
 from nodes.rooms.faculty.shell import FacultyShell, Uplink
@@ -22,7 +22,7 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_bounds import ConnectionLimits, connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.gate import Gate
+from nodes.transport.gate import ZapHandler
 
 END_WITHIN_US: Final = 1_000_000
 QUIET_US: Final = 50_000
@@ -44,8 +44,8 @@ class _FacultyResources(NamedTuple):
     config: ClusterConfig
     loop: Loop
     context: sockets.Context
-    gate: Gate
-    known: FollowedKeys | None
+    gate: ZapHandler
+    known: AllowListWatcher | None
     connection_limits: Mapping[str, ConnectionLimits]
 
 
@@ -59,13 +59,13 @@ class _HostedFaculty:
         security = security_of(config, principals.faculty(faculty.id), shared.known)
         faculty.data.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock = DirectoryLock(faculty.data)  # two processes could assign one id to two programs
-        self.part = LoopPart(shared.loop, name)
+        self.part = SharedLoopView(shared.loop, name)
         self._authenticator = Authenticator(security, self.part, context, ROLES, shared.connection_limits, shared.gate)
         self.shell = shell = FacultyShell(
             config, faculty, faculty.pattern, self.part, context, self._authenticator, UPLINKS[faculty.pattern]
         )
         host, port = http_address(faculty.http)
-        self._exporter = Exporter(
+        self._exporter = HttpExporter(
             host,
             port,
             status=shell.status,
@@ -96,8 +96,8 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
         config,
         loop,
         context,
-        Gate(loop, context),
-        FollowedKeys(config.keys) if config.security == CURVE else None,
+        ZapHandler(loop, context),
+        AllowListWatcher(config.keys) if config.security == CURVE else None,
         connection_limits(PROGRAMS, principals=len(faculties)),
     )
     members = [_HostedFaculty(faculty, shared) for faculty in faculties]

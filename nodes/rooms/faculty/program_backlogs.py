@@ -11,12 +11,12 @@ from collections.abc import Callable, Hashable
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from es.replication.instant import ClockReading
-from nodes.config.cluster import Limits
+from nodes.config.cluster import RateLimits
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
 from nodes.rooms.faculty.effects import Effect
-from nodes.rooms.wire.schema import Dropped
-from nodes.transport.admission import CarriedOut, SenderQueues
+from nodes.rooms.wire.schema import DroppedMessage
+from nodes.transport.admission import FairQueue, ProcessingProgress
 from nodes.transport.encoding import Encoding
 from nodes.transport.payload import SMALL_BYTES, Payload
 
@@ -31,7 +31,7 @@ accepts up to its own limit."""
 
 HEAVY_BYTES: Final = 1 << 10
 HEAVY_REQUESTS_MAX: Final = {"async": 2, "lbb": 1}
-"""Rate limit of `SenderQueues` for programs with more than about eight queued requests."""
+"""Rate limit of `FairQueue` for programs with more than about eight queued requests."""
 
 WAIT_US_MAX: Final = 5_000_000
 """Half of a faculty's default response timeout."""
@@ -40,7 +40,7 @@ S = TypeVar("S", bound=Hashable)
 """A session: the connection on which a program waits for its result. Treated as opaque here."""
 
 
-class Route(NamedTuple, Generic[S]):
+class ReplyRoute(NamedTuple, Generic[S]):
     """A program's return address: its connection, encoding and identity."""
 
     session: S
@@ -56,7 +56,7 @@ class _QueuedRequest(NamedTuple, Generic[S]):
     received_us: int
 
 
-class ProgramBacklogs(Generic[S]):
+class ProgramQueues(Generic[S]):
     """Queue programs' requests between a faculty's socket and its core.
 
     `ignored` counts dropped and malformed messages by reason, and `refused` those whose program's queue was full.
@@ -66,7 +66,7 @@ class ProgramBacklogs(Generic[S]):
     def __init__(
         self,
         core: FacultyCore,
-        limits: Limits,
+        limits: RateLimits,
         ignored: dict[str, int],
         refuse_if_revoked: Callable[[S], bool],
         pattern: str,
@@ -75,7 +75,7 @@ class ProgramBacklogs(Generic[S]):
         self._core = core
         self._ignored = ignored
         self.refused = 0
-        self.queues: SenderQueues[_QueuedRequest[S]] = SenderQueues(
+        self.queues: FairQueue[_QueuedRequest[S]] = FairQueue(
             limits, self._carry_out, self._is_revoked_or_late,
             turn_max=TURN_REQUESTS_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_REQUESTS_MAX[pattern],
         )  # fmt: skip
@@ -101,13 +101,13 @@ class ProgramBacklogs(Generic[S]):
         self.queues.take_turn(under_way_max - self._core.in_flight, now)
         return self._taken_effects()
 
-    def on_answered(self, route: Route[Any]) -> None:
+    def on_answered(self, route: ReplyRoute[Any]) -> None:
         """Free the in-flight slot of the program that was answered."""
         self.queues.end(route.identity)
 
-    def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: ClockReading) -> CarriedOut:
+    def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: ClockReading) -> ProcessingProgress:
         self._ask(self._core.on_request, queued, now)
-        return CarriedOut(1 + len(queued.payload) // SMALL_BYTES, is_finished=True)
+        return ProcessingProgress(1 + len(queued.payload) // SMALL_BYTES, is_finished=True)
 
     def _is_revoked_or_late(self, queued: _QueuedRequest[S], now: ClockReading) -> bool:
         if self._refuse_if_revoked(queued.session):
@@ -119,10 +119,10 @@ class ProgramBacklogs(Generic[S]):
 
     def _ask(self, ask: Callable[..., list[Effect]], queued: _QueuedRequest[S], now: ClockReading) -> None:
         request, encoding = wire.decode_program_request(bytes(queued.payload))
-        if isinstance(request, Dropped):
+        if isinstance(request, DroppedMessage):
             self._ignored[request.why] += 1
         self.queues.begin(queued.identity)  # every request, valid or not, gets exactly one response
-        self._effects += ask(Route(queued.session, encoding, queued.identity), request, now, queued.speaks_for)
+        self._effects += ask(ReplyRoute(queued.session, encoding, queued.identity), request, now, queued.speaks_for)
 
     def _taken_effects(self) -> list[Effect]:
         effects, self._effects = self._effects, []

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from es.replication.instant import ClockReading
-from nodes.rooms.faculty.effects import Timed
+from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.wire.schema import Receipt, Res
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
 
@@ -41,11 +41,13 @@ class Transaction:
     stood: tuple[Reserve, Receipt] | None = None
     refusal: Res | None = field(default=None, repr=False)
 
-    def timed(self, leg: str, began_us: int, now: ClockReading, status: str = "", code: str | None = None) -> Timed:
+    def timed(
+        self, leg: str, began_us: int, now: ClockReading, status: str = "", code: str | None = None
+    ) -> RecordLatency:
         """Return the effect that records a leg from `began_us` until now."""
         reserve = self.reserve
         us = now.boot_us - began_us
-        return Timed(leg, us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "")
+        return RecordLatency(leg, us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "")
 
 
 def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:

@@ -20,7 +20,7 @@ C = TypeVar("C")
 """The subclass's connection type."""
 
 
-class LastingConnections(ABC):
+class PersistentConnections(ABC):
     """The asynchronous pattern: one connection to every server, many transactions in flight.
 
     The messages of one loop iteration are sent to a server as one array, even a single message, so that the server
@@ -64,7 +64,7 @@ class _TransactionConnection(NamedTuple, Generic[C]):
     is_asked: bool
 
 
-class FreshConnections(ABC, Generic[C]):
+class PerRequestConnections(ABC, Generic[C]):
     """The load-balancing broker pattern: a connection for each transaction, at most `connections_max` at one time.
 
     A connection strictly alternates requests and responses. A transaction's SOL and ACK normally share one; a retry

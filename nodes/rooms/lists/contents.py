@@ -18,7 +18,7 @@ from nodes.rooms.lists.columns import (
     TYPE,
     UNTIL,
     Column,
-    Vocabulary,
+    ColumnVocabulary,
     cell_at,
     held_by,
     numbers_rows,
@@ -37,7 +37,7 @@ _REPEATING_FIELDS: Final = (BUILDING, FACULTY)
 """The fields whose values repeat across many rows."""
 
 
-def title_row(rows: Sequence[Row], columns: Sequence[Column], words: Vocabulary) -> int | None:
+def title_row(rows: Sequence[Row], columns: Sequence[Column], words: ColumnVocabulary) -> int | None:
     """Return the index of a header row with unknown titles, or None if the first row may be data.
 
     An example is `Derslik;Kapasite` above `Z-12;40`. Preceding rows with a single cell are skipped as captions.
@@ -76,7 +76,7 @@ def _differs_from_cells(title: str, below: Sequence[str]) -> bool:
     )
 
 
-def proposed_columns(rows: Sequence[Row], words: Vocabulary) -> Sequence[str]:
+def proposed_columns(rows: Sequence[Row], words: ColumnVocabulary) -> Sequence[str]:
     """Guess the field of each column, in file order. The guess is only shown to the user as a suggestion."""
     width = max(len(row.cells) for row in rows[:HEADER_ROWS_MAX])
     below = rows[1:] or rows

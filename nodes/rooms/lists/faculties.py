@@ -17,7 +17,7 @@ _PREFIX: Final = re.compile(
 _SEPARATORS: Final = re.compile(r"[;|\r\n]")
 
 
-class Faculties:
+class FacultyResolver:
     """Look up a cluster's faculties. `names` maps each faculty id to its name."""
 
     def __init__(self, names: Mapping[int, str]) -> None:

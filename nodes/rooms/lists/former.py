@@ -16,7 +16,7 @@ Group: TypeAlias = tuple[int, int | None, str]
 """A section, identified by faculty id, program id and section name."""
 
 
-class Wish(NamedTuple):
+class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
     Its `transaction_id` is derived from the term and the row's content, so importing a file again is idempotent.
@@ -31,7 +31,7 @@ class Wish(NamedTuple):
     fit: Requirements | None = None
 
 
-class Former(NamedTuple):
+class SupersededAllocation(NamedTuple):
     """A section's allocation with meeting times that no longer matches any row of the import file."""
 
     transaction_id: str
@@ -42,19 +42,23 @@ class Former(NamedTuple):
 
 def rooms_not_in_list(
     asked: Container[TransactionKey], inventory: Inventory, term: Term
-) -> Mapping[Group, Sequence[Former]]:
+) -> Mapping[Group, Sequence[SupersededAllocation]]:
     """Return the confirmed allocations with meeting times, by section, except those of the requests in `asked`."""
-    by_section = defaultdict[Group, list[Former]](list)
+    by_section = defaultdict[Group, list[SupersededAllocation]](list)
     for faculty_id, request_id, program_id, positions, is_held, hours in inventory.allocations(term):
         if hours and not is_held and (faculty_id, request_id) not in asked:
             outcome = inventory.finished(faculty_id, request_id)
             assert outcome is not None, "an allocation's outcome is retained until its term is closed"
-            former = Former(transaction_id_of(request_id), faculty_id, hours, term.catalog.names(positions))
+            former = SupersededAllocation(
+                transaction_id_of(request_id), faculty_id, hours, term.catalog.names(positions)
+            )
             by_section[faculty_id, program_id, outcome.fit.group].append(former)
     return dict(by_section)
 
 
-def former_by_wish(former: Sequence[Former], new: Sequence[Wish]) -> Mapping[str, Sequence[Former]]:
+def former_by_wish(
+    former: Sequence[SupersededAllocation], new: Sequence[ImportedRequest]
+) -> Mapping[str, Sequence[SupersededAllocation]]:
     """Return the earlier allocations that each new request of a section replaces, by transaction id.
 
     If there are more earlier allocations than new requests, some may come from another file. In that case only those

@@ -12,8 +12,8 @@ from nodes.rooms.lists.columns import (
     LABELS,
     PASSED,
     Column,
-    Header,
-    Vocabulary,
+    ColumnVocabulary,
+    HeaderRow,
     cell_at,
     header_of,
     named_columns,
@@ -21,19 +21,19 @@ from nodes.rooms.lists.columns import (
     shortened,
 )
 from nodes.rooms.lists.contents import first_full, proposed_columns, title_row
-from nodes.rooms.lists.remarks import ListInvalid, Remark, Remarks
-from nodes.rooms.lists.tables import Row, Source, Table, check_length
+from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.rooms.lists.tables import DecodedFile, Row, Table, check_length
 from projections.rooms.names import spelling
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 
 
-class Listing(NamedTuple):
+class DetectedTable(NamedTuple):
     """A table detected in an import file: its columns, its data rows, and notes on how it was interpreted."""
 
     columns: Sequence[Column]
     rows: Sequence[Row]
-    notes: Sequence[Remark]
+    notes: Sequence[Diagnostic]
 
     def place(self, holds: str) -> int | None:
         """Return the index of the first column for the field `holds`, or None."""
@@ -44,7 +44,7 @@ class Listing(NamedTuple):
         index = self.place(holds)
         return "" if index is None else cell_at(row, index)
 
-    def number(self, row: Row, holds: str, most: int, problems: Remarks) -> int | None:
+    def number(self, row: Row, holds: str, most: int, problems: Diagnostics) -> int | None:
         """Return the row's integer for the field `holds`, or None if the cell is empty or a placeholder.
 
         If the cell is not an integer from 0 to `most`, add an error to `problems` and return -1.
@@ -73,7 +73,7 @@ class Listing(NamedTuple):
         """Return the indexes of the columns for any of the fields in `held`."""
         return [index for index, column in enumerate(self.columns) if column.holds in held]
 
-    def spoiled(self, row: Row, *held: str) -> Sequence[Remark]:
+    def spoiled(self, row: Row, *held: str) -> Sequence[Diagnostic]:
         """Return errors for cells that a spreadsheet converted, such as to a date, or that lack a formula result."""
         found = []
         for holds in held:
@@ -83,15 +83,17 @@ class Listing(NamedTuple):
             text = cell_at(row, index)
             mark = row.marks.get(index, mark_of(text))
             if mark is not None:
-                found.append(Remark(mark, (holds, text), (row.line,), row.sheet))
+                found.append(Diagnostic(mark, (holds, text), (row.line,), row.sheet))
         return found
 
 
-def find_listing(source: Source, words: Vocabulary, named: str | None, sheets: Sequence[str] = ()) -> Listing:
+def find_listing(
+    source: DecodedFile, words: ColumnVocabulary, named: str | None, sheets: Sequence[str] = ()
+) -> DetectedTable:
     """Return the table in a file, or the combined table of the given `sheets`.
 
     `named` overrides the header with the fields in column order, as in `room,type,-,seats`: `-` ignores a column, and
-    an unknown word is a label. Raise `ListInvalid` if no usable table is found.
+    an unknown word is a label. Raise `InvalidImportFile` if no usable table is found.
     """
     tables = [_sheet_named(name, source) for name in dict.fromkeys(sheets)]
     if not tables:
@@ -101,7 +103,7 @@ def find_listing(source: Source, words: Vocabulary, named: str | None, sheets: S
     for table in tables:
         try:
             listings.append(_read_table(table, words, named))
-        except ListInvalid as invalid:
+        except InvalidImportFile as invalid:
             if others or len(tables) > 1:
                 invalid.remark, invalid.sheets = invalid.remark._replace(sheet=table.sheet), others
             raise
@@ -109,22 +111,22 @@ def find_listing(source: Source, words: Vocabulary, named: str | None, sheets: S
     check_length(listing.rows)
     notes = [*listing.notes]
     if others and not sheets:
-        notes.append(Remark("sheets", (str(tables[0].sheet), ", ".join(others))))
+        notes.append(Diagnostic("sheets", (str(tables[0].sheet), ", ".join(others))))
     if source.guessed_at is not None:
-        notes.append(Remark("encoding", (), (source.guessed_at,)))
+        notes.append(Diagnostic("encoding", (), (source.guessed_at,)))
     return listing._replace(notes=notes)
 
 
-def _sheet_named(name: str, source: Source) -> Table:
-    """Return the sheet with this name, ignoring case and accents, or raise `ListInvalid`."""
+def _sheet_named(name: str, source: DecodedFile) -> Table:
+    """Return the sheet with this name, ignoring case and accents, or raise `InvalidImportFile`."""
     for table in source.tables:
         if table.sheet is not None and spelling(table.sheet) == spelling(name):
             return table
     available = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
-    raise ListInvalid(Remark("no_sheet", (repr(name), available or "none")))
+    raise InvalidImportFile(Diagnostic("no_sheet", (repr(name), available or "none")))
 
 
-def _join_sheets(tables: Sequence[Table], listings: Sequence[Listing]) -> Listing:
+def _join_sheets(tables: Sequence[Table], listings: Sequence[DetectedTable]) -> DetectedTable:
     """Concatenate the rows of several sheets, reordering their cells to match the first sheet's columns."""
     columns, rows = [*listings[0].columns], []
     for table, listing in zip(tables, listings, strict=True):
@@ -136,7 +138,7 @@ def _join_sheets(tables: Sequence[Table], listings: Sequence[Listing]) -> Listin
             cells = {indexes[index]: cell for index, cell in enumerate(row.cells) if index in indexes}
             marks = {indexes[index]: mark for index, mark in row.marks.items() if index in indexes}
             rows.append(Row(row.line, [cells.get(index, "") for index in range(len(columns))], marks, table.sheet))
-    return Listing(columns, rows, [note for listing in listings for note in listing.notes])
+    return DetectedTable(columns, rows, [note for listing in listings for note in listing.notes])
 
 
 def _find_or_add_column(columns: list[Column], column: Column, taken: Container[int]) -> int:
@@ -149,14 +151,14 @@ def _find_or_add_column(columns: list[Column], column: Column, taken: Container[
     return len(columns) - 1
 
 
-def _read_table(table: Table, words: Vocabulary, named: str | None) -> Listing:
+def _read_table(table: Table, words: ColumnVocabulary, named: str | None) -> DetectedTable:
     check_length(table.rows)
     header = header_of(table, words)
     notes = []
     if header is None and named is not None:
         header = _unknown_header(table.rows, named, words)
         if header is not None:
-            notes.append(Remark("titles", (words.key,), (table.rows[header.place].line,)))
+            notes.append(Diagnostic("titles", (words.key,), (table.rows[header.place].line,)))
     rows = _strip_zero_decimals(table.rows if header is None else table.rows[header.place + 1 :])
     if named is not None:
         columns = named_columns(named, header, words)
@@ -166,12 +168,14 @@ def _read_table(table: Table, words: Vocabulary, named: str | None) -> Listing:
         columns = one_each(header.columns, rows, words.several)
     if all(column.holds != words.key for column in columns):
         titles = shortened(", ".join(column.title for column in columns if column.title))
-        raise ListInvalid(Remark("no_column", (words.key, titles)), ",".join(column.holds for column in columns))
+        raise InvalidImportFile(
+            Diagnostic("no_column", (words.key, titles)), ",".join(column.holds for column in columns)
+        )
     titled = columns if header is None or named is not None else header.columns
-    return Listing(columns, rows, [*notes, *_ambiguous_key_notes(titled, columns, words.key)])
+    return DetectedTable(columns, rows, [*notes, *_ambiguous_key_notes(titled, columns, words.key)])
 
 
-def _rank_table(table: Table, header: Header | None, words: Vocabulary) -> tuple[bool, bool, int]:
+def _rank_table(table: Table, header: HeaderRow | None, words: ColumnVocabulary) -> tuple[bool, bool, int]:
     """Rank a candidate table: prefer the key column, then a header, then more rows of equal width.
 
     The candidates for a text file differ only in the separator used to split it.
@@ -180,12 +184,12 @@ def _rank_table(table: Table, header: Header | None, words: Vocabulary) -> tuple
     return has_key, header is not None, table.evenness
 
 
-def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], key: str) -> Iterator[Remark]:
+def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], key: str) -> Iterator[Diagnostic]:
     """Yield a note if more than one column could supply the names of the rooms or programs."""
     title = next((column.title for column in columns if column.holds == key), "")
     others = [old.title for old, column in zip(titled, columns, strict=True) if old.holds == key != column.holds]
     if others:
-        yield Remark("names", (key, title, ", ".join(others)))
+        yield Diagnostic("names", (key, title, ", ".join(others)))
 
 
 def _strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
@@ -199,16 +203,16 @@ def _strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
     ] if floats else rows  # fmt: skip
 
 
-def _unknown_header(rows: Sequence[Row], named: str, words: Vocabulary) -> Header | None:
+def _unknown_header(rows: Sequence[Row], named: str, words: ColumnVocabulary) -> HeaderRow | None:
     """Return the header of a table with unknown titles and user-specified columns, or None if it may have no header."""
     index = title_row(rows, named_columns(named, None, words), words)
     if index is None:
         return None
-    return Header(index, [Column(cell_at(rows[index], column), PASSED) for column in range(len(rows[index].cells))])
+    return HeaderRow(index, [Column(cell_at(rows[index], column), PASSED) for column in range(len(rows[index].cells))])
 
 
-def _no_header(rows: Sequence[Row], words: Vocabulary) -> ListInvalid:
+def _no_header(rows: Sequence[Row], words: ColumnVocabulary) -> InvalidImportFile:
     """Build the error for a table without a recognized header, quoting the first row that could be one."""
     index = first_full(rows)
     about = str(rows[index].line), shortened(",".join(rows[index].cells))
-    return ListInvalid(Remark("no_header", about), ",".join(proposed_columns(rows[index:], words)))
+    return InvalidImportFile(Diagnostic("no_header", about), ",".join(proposed_columns(rows[index:], words)))

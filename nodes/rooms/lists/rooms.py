@@ -21,10 +21,10 @@ from nodes.rooms.lists.columns import (
     Column,
     shortened,
 )
-from nodes.rooms.lists.faculties import Faculties
+from nodes.rooms.lists.faculties import FacultyResolver
 from nodes.rooms.lists.kinds import LEFT_OUT, is_plain_kind, kind_of, meant_by
-from nodes.rooms.lists.listing import Listing, find_listing
-from nodes.rooms.lists.remarks import ListInvalid, Remark, Remarks
+from nodes.rooms.lists.listing import DetectedTable, find_listing
+from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.rooms.lists.tables import Row, read_source
 from projections.rooms.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
 from projections.rooms.limits import LABELS_MAX
@@ -40,13 +40,13 @@ _TOTALS: Final = frozenset(("total", "totales", "totais", "subtotal", "summe", "
 
 
 @dataclass(frozen=True, slots=True)
-class RoomList:
+class RoomImport:
     """The result of a room import, with its notes and errors. `catalog` is None if there are errors (`problems`)."""
 
     columns: Sequence[Column]
     rooms: Sequence[Room]
-    notes: Sequence[Remark]
-    problems: Sequence[Remark]
+    notes: Sequence[Diagnostic]
+    problems: Sequence[Diagnostic]
     catalog: Catalog | None
 
 
@@ -64,8 +64,8 @@ def read_rooms(
     kinds: Mapping[str, str] | None = None,
     sheets: Sequence[str] = (),
     faculties: Mapping[int, str] | None = None,
-) -> RoomList:
-    """Read rooms from a CSV file or spreadsheet. Raise `ListInvalid` if it contains no table of rooms.
+) -> RoomImport:
+    """Read rooms from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of rooms.
 
     columns: The fields in column order, overriding the header (`room,type,seats,-,accesible`).
     kinds: Overrides that map room types to `classroom`, `lab` or `-` (excluded).
@@ -75,36 +75,36 @@ def read_rooms(
     source = read_source(data)
     try:
         listing = find_listing(source, ROOMS, columns, sheets)
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         invalid.guessed_at = source.guessed_at
         raise
     kinds = {spelling(name): kind for name, kind in (kinds or {}).items()}
-    reader = _RoomRowParser(listing, kinds, Faculties(faculties or {}))
+    reader = _RoomRowParser(listing, kinds, FacultyResolver(faculties or {}))
     entries = [entry for row in listing.rows if (entry := reader.parse(row)) is not None]
     reader.note_unknown_faculties()
     rooms = _with_joined_rooms(_distinct_rooms(entries, reader), reader.notes)
     catalog = None
     if not reader.problems.all():
         if not rooms:
-            raise ListInvalid(Remark("nothing", ("room",)))
+            raise InvalidImportFile(Diagnostic("nothing", ("room",)))
         try:
             catalog = Catalog.listed(rooms)
         except CatalogInvalid as invalid:
             for problem in invalid.problems:
                 reader.problems.add("catalog", problem)
-    return RoomList(listing.columns, rooms, reader.notes.all(), reader.problems.all(), catalog)
+    return RoomImport(listing.columns, rooms, reader.notes.all(), reader.problems.all(), catalog)
 
 
 class _RoomRowParser:
     """Parse room rows one at a time and collect notes and errors."""
 
-    def __init__(self, listing: Listing, kinds: Mapping[str, str], faculties: Faculties) -> None:
+    def __init__(self, listing: DetectedTable, kinds: Mapping[str, str], faculties: FacultyResolver) -> None:
         self._listing = listing
         self._kinds = kinds
         self._faculties = faculties
         self._unknown: dict[str, list[Row]] = {}
         self._buildings: dict[str, str] = {}
-        self.notes, self.problems = Remarks(listing.notes), Remarks()
+        self.notes, self.problems = Diagnostics(listing.notes), Diagnostics()
         sheet_fields = {_field_from_sheet(row.sheet) for row in listing.rows if row.sheet is not None}
         if listing.place(TYPE) is None and TYPE not in sheet_fields:
             self.notes.add("no_types")
@@ -242,7 +242,7 @@ def _prefix_building(room: Room) -> Room:
     return room._replace(id="+".join(f"{room.building} {part.strip()}" for part in room.id.split("+")))
 
 
-def _with_joined_rooms(rooms: Sequence[Room], notes: Remarks) -> Sequence[Room]:
+def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:
     """Mark each room named like `A12+A13` as a joined room, provided that its parts are also listed."""
     kept_for = {room.id: room.kept_for for room in rooms}
     found = []

@@ -9,14 +9,14 @@ from typing import NamedTuple
 
 from es.names import composed
 from nodes.rooms.lists.columns import DAYS, FACULTY, FROM, HOURS, PASSED, SEATS
-from nodes.rooms.lists.hours import Unclear
-from nodes.rooms.lists.listing import Listing, find_listing
-from nodes.rooms.lists.remarks import ListInvalid, Remark, Remarks
-from nodes.rooms.lists.tables import Row, Source
-from nodes.rooms.lists.term_weeks import TermWeeks
-from nodes.rooms.lists.timetable import RowHours, with_checked_columns
+from nodes.rooms.lists.hours import AmbiguousText
+from nodes.rooms.lists.listing import DetectedTable, find_listing
+from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.rooms.lists.tables import DecodedFile, Row
+from nodes.rooms.lists.term_weeks import RowWeeksParser
+from nodes.rooms.lists.timetable import RowTimesParser, with_checked_columns
 from nodes.rooms.lists.wish_columns import GROUP, SECTIONS, WEEKDAYS
-from nodes.rooms.lists.wish_rows import Asked, RowReader
+from nodes.rooms.lists.wish_rows import ParsedRequestRow, RequestRowParser
 from projections.rooms.fit import ANY
 from projections.rooms.hours import Hours, are_hours, in_order, meetings
 from projections.rooms.names import spelling
@@ -27,11 +27,11 @@ class Section(NamedTuple):
     """The request built from one or more rows of a section. `typed` is the original text of its meeting times."""
 
     row: Row
-    asked: Asked
+    asked: ParsedRequestRow
     typed: str
 
 
-class LeftOut(NamedTuple):
+class SkippedRow(NamedTuple):
     """A row that is excluded from the import, with its original cell text and the reasons (`why`)."""
 
     row: Row
@@ -39,37 +39,37 @@ class LeftOut(NamedTuple):
     group: str
     seats: str
     typed: str
-    why: Sequence[Remark]
+    why: Sequence[Diagnostic]
 
 
 def find_sections(
-    source: Source, columns: str | None, sheets: Sequence[str], first_day: date | None
-) -> tuple[Listing, RowHours, TermWeeks] | None:
+    source: DecodedFile, columns: str | None, sheets: Sequence[str], first_day: date | None
+) -> tuple[DetectedTable, RowTimesParser, RowWeeksParser] | None:
     """Return a table of sections with its parsers for meeting times and weeks, or None if no row has times.
 
-    Raise `ListInvalid` if the file has time columns but cannot be read.
+    Raise `InvalidImportFile` if the file has time columns but cannot be read.
     """
     try:
         listing = find_listing(source, SECTIONS, columns, sheets)
-    except ListInvalid as invalid:
+    except InvalidImportFile as invalid:
         if {HOURS, DAYS, FROM, *WEEKDAYS}.isdisjoint((invalid.columns or "").split(",")):
             return None
         raise
     if columns is None:
         listing = with_checked_columns(listing, has_first_day=first_day is not None)
-    timetable = RowHours(listing)
-    return (listing, timetable, TermWeeks(listing, first_day)) if timetable.has_hours else None
+    timetable = RowTimesParser(listing)
+    return (listing, timetable, RowWeeksParser(listing, first_day)) if timetable.has_hours else None
 
 
 def read_sections(
-    listing: Listing, timetable: RowHours, weeks: TermWeeks, reader: RowReader, *, apart: bool
-) -> tuple[Sequence[Section], Sequence[LeftOut]]:
+    listing: DetectedTable, timetable: RowTimesParser, weeks: RowWeeksParser, reader: RequestRowParser, *, apart: bool
+) -> tuple[Sequence[Section], Sequence[SkippedRow]]:
     """Return a table's section requests and its excluded rows.
 
     If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
     section are neither merged nor excluded together.
     """
-    sections, left_out = list[Section](), list[LeftOut]()
+    sections, left_out = list[Section](), list[SkippedRow]()
     used = [index for index, column in enumerate(listing.columns) if column.holds != PASSED]
     seen = set[tuple[str | None, ...]]()
     for row in listing.rows:
@@ -77,14 +77,14 @@ def read_sections(
         if content in seen:
             reader.notes.add("equal", rows=[row])
             continue
-        typed, group, problems = timetable.typed(row), composed(listing.cell(row, GROUP)), Remarks()
+        typed, group, problems = timetable.typed(row), composed(listing.cell(row, GROUP)), Diagnostics()
         if not typed:
             reader.notes.add("no_hours", rows=[row])
             continue
         schedule = _parse_schedule(timetable, weeks, row, problems)
         asked = reader.asked(row, problems)
         if errors := problems.all():
-            left_out.append(LeftOut(row, reader.program(row), group, listing.cell(row, SEATS), typed, errors))
+            left_out.append(SkippedRow(row, reader.program(row), group, listing.cell(row, SEATS), typed, errors))
         elif asked is not None:
             fit = (asked.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
             sections.append(Section(row, asked._replace(fit=fit), typed))
@@ -103,21 +103,23 @@ def read_sections(
         row, asked, typed = section
         program, group = asked.program, (asked.fit or ANY).group
         if unclear and group and group_of(row, program, group) in unclear:
-            errors = [Remark("unclear_group", (), (row.line,), row.sheet)]
-            left_out.append(LeftOut(row, program, group, listing.cell(row, SEATS), typed, errors))
+            errors = [Diagnostic("unclear_group", (), (row.line,), row.sheet)]
+            left_out.append(SkippedRow(row, program, group, listing.cell(row, SEATS), typed, errors))
         else:
             clear.append(section)
     return _merge_meetings(clear, reader.notes), sorted(left_out, key=lambda excluded: excluded.row.line)
 
 
-def _parse_schedule(timetable: RowHours, weeks: TermWeeks, row: Row, problems: Remarks) -> tuple[Hours, Weeks]:
+def _parse_schedule(
+    timetable: RowTimesParser, weeks: RowWeeksParser, row: Row, problems: Diagnostics
+) -> tuple[Hours, Weeks]:
     """Return a row's meeting times and weeks. If they cannot be parsed, add an error and return empty values."""
     if converted := timetable.spoiled(row):
         problems.extend(converted)
         return (), 0
     try:
         return timetable.hours(row), weeks.weeks(row)
-    except Unclear as unclear:
+    except AmbiguousText as unclear:
         problems.add(unclear.remark.code, *unclear.remark.about, rows=[row])
         return (), 0
 
@@ -143,7 +145,7 @@ def _merge_weeks(sections: Iterable[Section]) -> list[Section]:
     return list(merged.values())
 
 
-def _merge_meetings(sections: Iterable[Section], notes: Remarks) -> Sequence[Section]:
+def _merge_meetings(sections: Iterable[Section], notes: Diagnostics) -> Sequence[Section]:
     """Merge a section's rows that differ only in their meeting times into the first such row.
 
     Duplicate times count once. Rows with overlapping times or substantially different weeks remain separate requests.

@@ -22,14 +22,14 @@ Place = tuple[int, int]
 """A zero-based row and column."""
 
 
-class Beside(NamedTuple):
+class SheetMetadata(NamedTuple):
     """A sheet's merged ranges, as pairs of first and last cell, and its formula cells without a cached result."""
 
     merged: Sequence[tuple[Place, Place]] = ()
     unsolved: Sequence[Place] = ()
 
 
-def beside_values(book: ZipFile) -> Mapping[str, Beside]:
+def beside_values(book: ZipFile) -> Mapping[str, SheetMetadata]:
     """Return the merged ranges and unevaluated formulas by sheet name.
 
     The result is empty for XLSB files, because the programs that write them always store formula results.
@@ -39,14 +39,14 @@ def beside_values(book: ZipFile) -> Mapping[str, Beside]:
     return dict(_xlsx_sheets(book)) if "xl/workbook.xml" in book.namelist() else {}
 
 
-def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, Beside]]:
+def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, SheetMetadata]]:
     with book.open("content.xml") as content:
         merged: list[tuple[Place, Place]] = []
         unevaluated: list[Place] = []
         row = 0
         for _, element in iterparse(content):
             if element.tag == f"{_TABLE}table":
-                yield element.get(f"{_TABLE}name", ""), Beside(merged, unevaluated)
+                yield element.get(f"{_TABLE}name", ""), SheetMetadata(merged, unevaluated)
                 merged, unevaluated, row = [], [], 0
             elif element.tag == f"{_TABLE}table-row":
                 for column, cell in _ods_cells(element):
@@ -70,11 +70,11 @@ def _number(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
 
 
-def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, Beside]]:
+def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetMetadata]]:
     files = {rel.get("Id"): rel.get("Target", "") for rel in fromstring(book.read("xl/_rels/workbook.xml.rels"))}
     for sheet in fromstring(book.read("xl/workbook.xml")).findall(".//{*}sheet"):
         file = next(files[value] for name, value in sheet.items() if name.endswith("}id"))
-        yield sheet.get("name", ""), Beside(unsolved=[*_unsolved(book, posixpath.join("/xl", file).lstrip("/"))])
+        yield sheet.get("name", ""), SheetMetadata(unsolved=[*_unsolved(book, posixpath.join("/xl", file).lstrip("/"))])
 
 
 def _unsolved(book: ZipFile, file: str) -> Iterator[Place]:

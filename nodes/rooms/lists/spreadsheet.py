@@ -16,8 +16,8 @@ from zipfile import ZipFile, is_zipfile
 
 import msgpack
 
-from nodes.rooms.lists.remarks import ListInvalid, Remark
-from nodes.rooms.lists.sheet_xml import Beside, beside_values
+from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
+from nodes.rooms.lists.sheet_xml import SheetMetadata, beside_values
 
 MEMORY_BYTES_MAX: Final = 512 << 20
 PROCESSOR_S_MAX: Final = 5
@@ -42,16 +42,16 @@ class Sheet(NamedTuple):
 
 
 def read_sheets(data: bytes) -> list[Sheet]:
-    """Return the visible sheets of an XLSX, XLSB, XLS or ODS file, or raise `ListInvalid`."""
+    """Return the visible sheets of an XLSX, XLSB, XLS or ODS file, or raise `InvalidImportFile`."""
     command = [sys.executable, "-P", "-m", __name__]
     try:
         child = subprocess.run(command, input=data, capture_output=True, timeout=WAIT_S_MAX, check=False)
     except subprocess.TimeoutExpired:
-        raise ListInvalid(Remark("too_large")) from None
+        raise InvalidImportFile(Diagnostic("too_large")) from None
     if child.returncode == _UNREADABLE:
-        raise ListInvalid(Remark("broken", (child.stdout.decode(),)))
+        raise InvalidImportFile(Diagnostic("broken", (child.stdout.decode(),)))
     if child.returncode:
-        raise ListInvalid(Remark("too_large"))
+        raise InvalidImportFile(Diagnostic("too_large"))
     return [Sheet(*sheet) for sheet in msgpack.unpackb(child.stdout)]
 
 
@@ -62,13 +62,13 @@ def _sheets(data: bytes) -> list[Sheet]:
     book = CalamineWorkbook.from_filelike(file)
     details = beside_values(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, Beside())))
+        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetMetadata())))
         for sheet in book.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
 
 
-def _rows(sheet: Any, details: Beside) -> list[tuple[int, list[Any]]]:
+def _rows(sheet: Any, details: SheetMetadata) -> list[tuple[int, list[Any]]]:
     """Return a sheet's non-empty rows, repeating the text of a vertically merged cell in each row that it spans."""
     rows = [[_cell(value) for value in values] for values in sheet.to_python(skip_empty_area=False)]
     for row, column in details.unsolved:

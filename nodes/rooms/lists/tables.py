@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from nodes.config.text_encoding import decoded, line_of
 from nodes.rooms.lists.code_page import decoded_as_western
-from nodes.rooms.lists.remarks import ListInvalid, Remark
+from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
 from nodes.rooms.lists.spreadsheet import ROWS_MAX, read_sheets
 
 SEPARATORS: Final = (",", ";", "\t")
@@ -43,7 +43,7 @@ class Table(NamedTuple):
     sheet: str | None = None
 
 
-class Source(NamedTuple):
+class DecodedFile(NamedTuple):
     """The candidate tables of a file: one per sheet for a spreadsheet, or one per separator for a text file.
 
     `guessed_at` is the first line that is not UTF-8, if the encoding had to be guessed.
@@ -53,35 +53,36 @@ class Source(NamedTuple):
     guessed_at: int | None = None
 
 
-def read_source(data: bytes) -> Source:
-    """Return the candidate tables of a file, or raise `ListInvalid`."""
+def read_source(data: bytes) -> DecodedFile:
+    """Return the candidate tables of a file, or raise `InvalidImportFile`."""
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
-        raise ListInvalid(Remark("empty"))
+        raise InvalidImportFile(Diagnostic("empty"))
     if data.startswith(_SPREADSHEET_MAGIC):
         sheets = [_table_of(rows, name) for name, rows in read_sheets(data) if rows]
         if not sheets:
-            raise ListInvalid(Remark("empty"))
-        return Source(sheets)
+            raise InvalidImportFile(Diagnostic("empty"))
+        return DecodedFile(sheets)
     text, guessed_at = _decode(data)
     if text.lstrip().startswith("<"):
-        raise ListInvalid(Remark("markup"))
+        raise InvalidImportFile(Diagnostic("markup"))
     tables = [_split(text, separator) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
-        raise ListInvalid(Remark("no_table"))
-    return Source(tables, guessed_at)
+        raise InvalidImportFile(Diagnostic("no_table"))
+    return DecodedFile(tables, guessed_at)
 
 
 def _decode(data: bytes) -> tuple[str, int | None]:
     """Return a file's text and its first line that is not UTF-8, if any.
 
-    Raise `ListInvalid` if the file appears to use a code page other than Windows-1252, since names would be garbled.
+    Raise `InvalidImportFile` if the file appears to use a code page other than Windows-1252, since names would be
+    garbled.
     """
     try:
         return decoded(data), None
     except UnicodeDecodeError as error:
         line, text = line_of(error), decoded_as_western(data)
     if text is None:
-        raise ListInvalid(Remark("code_page", (), (line,)))
+        raise InvalidImportFile(Diagnostic("code_page", (), (line,)))
     return text, line
 
 
@@ -111,6 +112,6 @@ def _table_of(rows: Sequence[tuple[int, Sequence[str | Sequence[str]]]], sheet: 
 
 
 def check_length(rows: Sequence[Row]) -> None:
-    """Raise `ListInvalid` if there are more than `ROWS_MAX` rows."""
+    """Raise `InvalidImportFile` if there are more than `ROWS_MAX` rows."""
     if len(rows) > ROWS_MAX:
-        raise ListInvalid(Remark("too_long", (str(ROWS_MAX),)))
+        raise InvalidImportFile(Diagnostic("too_long", (str(ROWS_MAX),)))

@@ -9,9 +9,9 @@ from typing import Final
 
 from nodes.rooms.lists.cells import mark_of, says_no, says_nothing, whole_number
 from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, UNTIL, Column, cell_at, held_by
-from nodes.rooms.lists.hours import HoursReader, Unclear, is_time, most_say_when
-from nodes.rooms.lists.listing import Listing
-from nodes.rooms.lists.remarks import Remark
+from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser, is_time, most_say_when
+from nodes.rooms.lists.listing import DetectedTable
+from nodes.rooms.lists.remarks import Diagnostic
 from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.weekdays import NAMES, are_week
 from nodes.rooms.lists.wish_columns import (
@@ -37,10 +37,10 @@ _SAMPLE_CELLS: Final = 100
 """The number of cells sampled to infer a column's field."""
 
 
-class RowHours:
+class RowTimesParser:
     """Parse the meeting times of a table's rows. `has_hours` is true if any row has meeting times."""
 
-    def __init__(self, listing: Listing) -> None:
+    def __init__(self, listing: DetectedTable) -> None:
         columns = listing.columns
         self._days = listing.places(DAYS)
         self._times: Sequence[tuple[int, ...]] = [(index,) for index in listing.places(HOURS)]
@@ -50,8 +50,8 @@ class RowHours:
         self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
         self._names = [column.title or column.holds for column in columns]
         texts = dict.fromkeys(self._joined(row, self._weekdays) for row in listing.rows)
-        self._reader = HoursReader(texts)
-        self._cache: dict[str, Hours | Unclear] = {}
+        self._reader = MeetingTimeParser(texts)
+        self._cache: dict[str, Hours | AmbiguousText] = {}
         self.has_hours = any(map(_DIGIT.search, texts))
 
     def typed(self, row: Row) -> str:
@@ -59,26 +59,26 @@ class RowHours:
         text = self._joined(row, self._titles)
         return text if _DIGIT.search(text) else ""
 
-    def spoiled(self, row: Row) -> Sequence[Remark]:
+    def spoiled(self, row: Row) -> Sequence[Diagnostic]:
         """Return errors for time cells that became dates, as `8-10` does in a spreadsheet, or lack a formula result."""
         found = []
         for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
             mark = row.marks.get(index) or mark_of(cell_at(row, index))
             if mark in ("date", "formula"):
-                found.append(Remark(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
+                found.append(Diagnostic(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
         return found
 
     def hours(self, row: Row) -> Hours:
-        """Return a row's meeting times, or raise `Unclear`."""
+        """Return a row's meeting times, or raise `AmbiguousText`."""
         text = self._joined(row, self._weekdays)
         found = self._cache.get(text)
         if found is None:
             try:
                 found = self._reader.read(text)
-            except Unclear as unclear:
+            except AmbiguousText as unclear:
                 found = unclear
             self._cache[text] = found
-        if isinstance(found, Unclear):
+        if isinstance(found, AmbiguousText):
             raise found
         return found
 
@@ -105,14 +105,14 @@ def _weekday(column: Column) -> str:
     return next((word for word in words_in(column.title) if word in _DAY_NAMES), column.holds)
 
 
-def with_checked_columns(listing: Listing, *, has_first_day: bool = False) -> Listing:
+def with_checked_columns(listing: DetectedTable, *, has_first_day: bool = False) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells.
 
     Date columns are ignored unless the term's first day is known.
     """
     listing = listing._replace(columns=_map_weekday_letters(listing.columns))
     if (index := listing.place(DATES)) is not None and not has_first_day:
-        listing = listing._replace(notes=[*listing.notes, Remark("dates", (listing.columns[index].title,))])
+        listing = listing._replace(notes=[*listing.notes, Diagnostic("dates", (listing.columns[index].title,))])
     group, shift = listing.place(GROUP), listing.place(SHIFT)
     if group is None or (shift is not None and _shift_names_sections(listing, shift, group)):
         group = shift
@@ -152,7 +152,7 @@ def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
     return [column._replace(holds=days.get(index, column.holds)) for index, column in enumerate(columns)]
 
 
-def _shift_names_sections(listing: Listing, shift: int, group: int) -> bool:
+def _shift_names_sections(listing: DetectedTable, shift: int, group: int) -> bool:
     """Return whether the `Turno` column names sections rather than times of day.
 
     This is the case in Portuguese files, where `Turma` is a cohort of students.
@@ -170,7 +170,7 @@ def _is_count(cell: str) -> bool:
     return number is not None and number <= _ROOM_COUNT_MAX
 
 
-def passed_times(listing: Listing) -> tuple[str, str, Sequence[str]] | None:
+def passed_times(listing: DetectedTable) -> tuple[str, str, Sequence[str]] | None:
     """Find an ignored column that appears to contain meeting times.
 
     Return its title, a sample cell and suggested fields for all columns, or None if there is no such column.

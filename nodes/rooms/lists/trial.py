@@ -9,7 +9,7 @@ from typing import NamedTuple
 from uuid import UUID, uuid5
 
 from es.machine import Accepted, Decision, ReadResult
-from nodes.rooms.lists.former import Former, Group, Wish, former_by_wish, rooms_not_in_list
+from nodes.rooms.lists.former import Group, ImportedRequest, SupersededAllocation, former_by_wish, rooms_not_in_list
 from projections.rooms.best_fit import index_of
 from projections.rooms.commands import ACCEPTED, Answer, Proposal, Release, Reserve, Result
 from projections.rooms.events import faculty_actor
@@ -21,7 +21,7 @@ from projections.rooms.names import KnownNames, spelling
 from projections.rooms.outcome import TransactionOutcome
 
 
-class Trial(NamedTuple):
+class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 
     result: The result that the request would get, or its stored result if it was sent before (`is_known`).
@@ -31,16 +31,16 @@ class Trial(NamedTuple):
     former: Its section's allocations from rows that have since been edited.
     """
 
-    wish: Wish
+    wish: ImportedRequest
     result: Result
     is_known: bool
     had: int
     alike: Sequence[str]
     gone: Sequence[str] = ()
-    former: Sequence[Former] = ()
+    former: Sequence[SupersededAllocation] = ()
 
 
-class Rehearsal:
+class ImportPreview:
     """Dry-run imported requests in the order in which they will be sent.
 
     `machine` holds the state after event `seq`. The dry run modifies it, so it must be discarded afterwards. `now_us`
@@ -59,13 +59,13 @@ class Rehearsal:
 
     def trials(
         self,
-        wishes: Sequence[Wish],
+        wishes: Sequence[ImportedRequest],
         term: str,
         *,
         again: bool = False,
         replaces: bool = False,
         changed: str | None = None,
-    ) -> Iterator[Trial]:
+    ) -> Iterator[PreviewRow]:
         """Yield the preview of each request. A request that was sent before keeps its result.
 
         again: Retry requests that got no rooms, under new transaction ids.
@@ -94,14 +94,14 @@ class Rehearsal:
                 wish = wish._replace(transaction_id=_next_id(wish))
                 result, is_known = self._reserve(wish, program[1], term)
             own = allocated.get((wish.faculty_id, request_id_of(wish.transaction_id)), 0)
-            yield Trial(wish, result, is_known, room_counts[program] - own, alike, missing, before)
+            yield PreviewRow(wish, result, is_known, room_counts[program] - own, alike, missing, before)
             if result.status == ACCEPTED and not is_known:
                 room_counts[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
-    def _outcome(self, wish: Wish) -> TransactionOutcome | None:
+    def _outcome(self, wish: ImportedRequest) -> TransactionOutcome | None:
         return self._machine.inventory.finished(wish.faculty_id, request_id_of(wish.transaction_id))
 
-    def _latest(self, wish: Wish) -> Wish:
+    def _latest(self, wish: ImportedRequest) -> ImportedRequest:
         """Return the request with its most recent transaction id.
 
         A request with meeting times gets a new id each time it is resent after its rooms were released.
@@ -114,8 +114,8 @@ class Rehearsal:
         return wish
 
     def _find_superseded(
-        self, wishes: Sequence[Wish], term: str, changed: str | None
-    ) -> tuple[Sequence[Wish], Mapping[str, Sequence[Former]]]:
+        self, wishes: Sequence[ImportedRequest], term: str, changed: str | None
+    ) -> tuple[Sequence[ImportedRequest], Mapping[str, Sequence[SupersededAllocation]]]:
         """Return the requests, and the superseded allocations by the transaction id of the request that replaces them.
 
         A request whose rooms were released counts as new if its section now has other rooms, because that means an edit
@@ -126,7 +126,7 @@ class Rehearsal:
             return wishes, {}
         asked = {(wish.faculty_id, request_id_of(wish.transaction_id)) for wish in wishes}
         groups = rooms_not_in_list(asked, self._machine.inventory, opened)
-        found, new = [], defaultdict[Group, list[Wish]](list)
+        found, new = [], defaultdict[Group, list[ImportedRequest]](list)
         for wish in wishes:
             group = wish.faculty_id, self._program_ids.get((wish.faculty_id, wish.program)), (wish.fit or ANY).group
             if wish.fit is not None and wish.fit.hours and group in groups:
@@ -136,12 +136,14 @@ class Rehearsal:
                 if outcome is None:
                     new[group].append(wish)
             found.append(wish)
-        former: dict[str, Sequence[Former]] = {}
+        former: dict[str, Sequence[SupersededAllocation]] = {}
         for group, requests in new.items():
             former |= former_by_wish([old for old in groups[group] if changed in (None, old.transaction_id)], requests)
         return found, former
 
-    def _adjust_preferences(self, wish: Wish, term: str, former: Sequence[Former]) -> tuple[Wish, Sequence[str]]:
+    def _adjust_preferences(
+        self, wish: ImportedRequest, term: str, former: Sequence[SupersededAllocation]
+    ) -> tuple[ImportedRequest, Sequence[str]]:
         """Return the request with its preferences adjusted, and the preferred labels that no room has.
 
         Those labels are dropped, and the rooms in `former` are added as preferences. Only requests with meeting times
@@ -158,7 +160,7 @@ class Rehearsal:
         wishes += [room for old in former for room in old.rooms if room not in wishes]
         return wish._replace(fit=wish.fit._replace(wishes=tuple(wishes[:LABELS_ASKED_MAX]))), missing
 
-    def _reserve(self, wish: Wish, program_id: int, term: str) -> tuple[Result, bool]:
+    def _reserve(self, wish: ImportedRequest, program_id: int, term: str) -> tuple[Result, bool]:
         reserve = Reserve(
             wish.transaction_id, wish.faculty_id, self._faculties[wish.faculty_id], program_id, wish.program, term,
             wish.classrooms, wish.labs, fit=wish.fit,
@@ -190,6 +192,6 @@ class Rehearsal:
         return number
 
 
-def _next_id(wish: Wish) -> str:
+def _next_id(wish: ImportedRequest) -> str:
     """Derive the transaction id under which the same request is sent again."""
     return str(uuid5(UUID(wish.transaction_id), "again"))

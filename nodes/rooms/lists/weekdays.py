@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from es.names import plain
-from nodes.rooms.lists.remarks import Remark
+from nodes.rooms.lists.remarks import Diagnostic
 
 MONDAY, FRIDAY, SUNDAY = 0, 4, 6
 
@@ -42,15 +42,15 @@ _AND: Final = frozenset(["y", "e", "and", "und", "et", "de", "das", "los", "feir
 _UNTIL: Final = frozenset(["-", "a", "to", "bis", "ate", "until", "through"])
 
 
-class Unclear(ValueError):
+class AmbiguousText(ValueError):
     """A day, time, week or date is invalid or ambiguous. `remark` is the diagnostic to show."""
 
     def __init__(self, code: str, *about: str) -> None:
-        self.remark = Remark(code, about)
+        self.remark = Diagnostic(code, about)
         super().__init__(str(self.remark))
 
 
-class Weekdays:
+class WeekdayParser:
     """Parse the weekdays in one column, using all of its cells to resolve ambiguities."""
 
     def __init__(self, cells: Iterable[str]) -> None:
@@ -65,7 +65,8 @@ class Weekdays:
         self._is_do_sunday = is_spanish or not words.isdisjoint(_SPANISH_NAMES)
 
     def read(self, text: str) -> Sequence[int]:
-        """Return the days named in `text`, with 0 for Monday. Raise `Unclear` if they are invalid or ambiguous."""
+        """Return the days named in `text`, with 0 for Monday. Raise `AmbiguousText` if they are invalid or ambiguous.
+        """
         days: list[int] = []
         until = ""
         for word in _WORDS.findall(_SECOND_T.sub(r"\1th", text)):
@@ -77,12 +78,12 @@ class Weekdays:
                 named = self._parse_word(word)
                 if until and days:
                     if named[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named[0] < FRIDAY)):
-                        raise Unclear("unclear_dash", text.strip(" ,;"))
+                        raise AmbiguousText("unclear_dash", text.strip(" ,;"))
                     days += range(days[-1] + 1, named[0])
                 days += named
                 until = ""
         if len(set(days)) < len(days):
-            raise Unclear("day_twice", text.strip(" ,;"))
+            raise AmbiguousText("day_twice", text.strip(" ,;"))
         return days
 
     def _parse_word(self, word: str) -> Sequence[int]:
@@ -95,8 +96,8 @@ class Weekdays:
         if "".join(found) == word:
             return [letters[abbreviation] for abbreviation in found]
         if _SPANISH_WORD.fullmatch(word) or word == "m":
-            raise Unclear("unclear_m")
-        raise Unclear("no_day", word)
+            raise AmbiguousText("unclear_m")
+        raise AmbiguousText("no_day", word)
 
 
 def are_week(letters: str) -> bool:
@@ -107,8 +108,8 @@ def are_week(letters: str) -> bool:
 def are_days(cells: Sequence[str]) -> bool:
     """Return whether every cell contains weekdays and no times."""
     texts = list(map(plain, cells))
-    reader = Weekdays(texts)
+    reader = WeekdayParser(texts)
     try:
         return all(reader.read(text) and not re.search(r"\d", text) for text in texts)
-    except Unclear:
+    except AmbiguousText:
         return False

@@ -9,9 +9,9 @@ from typing import NamedTuple
 from es.names import composed, name_fault
 from nodes.rooms.lists.cells import labels_in
 from nodes.rooms.lists.columns import FACULTY, SEATS, cell_at
-from nodes.rooms.lists.faculties import Faculties
-from nodes.rooms.lists.listing import Listing
-from nodes.rooms.lists.remarks import Remarks
+from nodes.rooms.lists.faculties import FacultyResolver
+from nodes.rooms.lists.listing import DetectedTable
+from nodes.rooms.lists.remarks import Diagnostics
 from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.wish_columns import CLASSROOMS, CODE, LABS, NEEDS, PREFERENCES, PROGRAM, names_codes
 from projections.rooms.catalog import SEATS_MAX
@@ -19,7 +19,7 @@ from projections.rooms.fit import ANY, Requirements
 from projections.rooms.limits import ROOMS_PER_REQUEST_MAX
 
 
-class Asked(NamedTuple):
+class ParsedRequestRow(NamedTuple):
     """The rooms that a row requests, with the requesting faculty and program."""
 
     faculty_id: int
@@ -29,24 +29,24 @@ class Asked(NamedTuple):
     fit: Requirements | None
 
 
-class RowReader:
+class RequestRowParser:
     """Parse request rows one at a time. `notes` collects the diagnostics for skipped rows."""
 
-    def __init__(self, listing: Listing, faculties: Mapping[int, str], faculty_id: int | None) -> None:
+    def __init__(self, listing: DetectedTable, faculties: Mapping[int, str], faculty_id: int | None) -> None:
         self._listing = listing
-        self._faculties = Faculties(faculties)
+        self._faculties = FacultyResolver(faculties)
         self._names = ", ".join(faculties.values())
         self._faculty_id = faculty_id
         titles = [column.title for column in listing.columns]
         self._programs = sorted(listing.places(PROGRAM), key=lambda index: not names_codes(titles[index]))
-        self.notes = Remarks(listing.notes)
+        self.notes = Diagnostics(listing.notes)
 
     def program(self, row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
         parts = [self._listing.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
         return reduce(_join_name, map(composed, parts))
 
-    def asked(self, row: Row, problems: Remarks) -> Asked | None:
+    def asked(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
         """Return a row's request, or None if the row is skipped or adds an error to `problems`."""
         if converted := self._listing.spoiled(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
             problems.extend(converted)
@@ -71,9 +71,9 @@ class RowReader:
         needs = [*labels_in(composed(self._listing.cell(row, NEEDS))), *self._listing.labels(row)]
         preferences = labels_in(composed(self._listing.cell(row, PREFERENCES)))
         fit = Requirements(seats or 0, tuple(needs), tuple(preferences))
-        return Asked(faculty_id, program, classrooms, labs or 0, None if fit == ANY else fit)
+        return ParsedRequestRow(faculty_id, program, classrooms, labs or 0, None if fit == ANY else fit)
 
-    def _faculty(self, row: Row, problems: Remarks) -> int | None:
+    def _faculty(self, row: Row, problems: Diagnostics) -> int | None:
         """Return the id of a row's faculty. If it is unknown, add an error and return None."""
         text = self._listing.cell(row, FACULTY)
         if self._faculty_id is None and self._listing.place(FACULTY) is None:

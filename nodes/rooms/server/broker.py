@@ -62,7 +62,7 @@ Done = Callable[..., None]
 
 
 @dataclass(slots=True)
-class Job:
+class WorkerJob:
     """A serialized job. The broker's event loop calls `done(*result, now)` with the worker's result."""
 
     request: bytes
@@ -76,7 +76,7 @@ class Job:
 
 
 @dataclass(slots=True)
-class Queue:
+class JobQueue:
     """Ids of waiting jobs, and the total size of their requests."""
 
     jobs: deque[int] = field(default_factory=deque)
@@ -84,7 +84,7 @@ class Queue:
 
 
 @dataclass(slots=True)
-class Process:
+class WorkerSlot:
     """A slot in the worker pool, and the process that currently fills it."""
 
     started_us: int
@@ -94,7 +94,7 @@ class Process:
 
 
 @dataclass(slots=True)
-class Busy:
+class BusyWorker:
     """The jobs that a worker is running, and when they were dispatched."""
 
     job_ids: list[int]
@@ -118,12 +118,12 @@ class Broker:
         path.chmod(0o600)  # regardless of umask: any process with write access could pose as a worker
         loop.register(self._router, self._on_ready)
         self.ignored: Counter[str] = Counter(dict.fromkeys(BROKER_WHYS, 0))
-        self._jobs: dict[int, Job] = {}
-        self._small, self._large = Queue(), Queue()
+        self._jobs: dict[int, WorkerJob] = {}
+        self._small, self._large = JobQueue(), JobQueue()
         self._next_job = 0
         self._ready: OrderedDict[bytes, int] = OrderedDict()
-        self._busy: dict[bytes, Busy] = {}
-        self._pool = [Process(-RESPAWN_US) for _ in range(size)]
+        self._busy: dict[bytes, BusyWorker] = {}
+        self._pool = [WorkerSlot(-RESPAWN_US) for _ in range(size)]
         self.next_check_us = 0
         """Boot time of the next health check of the pool."""
 
@@ -150,15 +150,15 @@ class Broker:
 
     def _enqueue(self, request: Callable[[int], tuple[Any, ...]], done: Done) -> None:
         self._next_job += 1
-        job = self._jobs[self._next_job] = Job(pack(request(self._next_job)), done)
+        job = self._jobs[self._next_job] = WorkerJob(pack(request(self._next_job)), done)
         queue = self._queue_of(job)
         queue.jobs.append(self._next_job)
         queue.bytes += len(job.request)
 
-    def _queue_of(self, job: Job) -> Queue:
+    def _queue_of(self, job: WorkerJob) -> JobQueue:
         return self._large if job.is_large else self._small
 
-    def _next_queue(self) -> Queue | None:
+    def _next_queue(self) -> JobQueue | None:
         """Return the queue to serve next, if any. A pool of several workers keeps one free for small jobs."""
         if self._small.jobs:
             return self._small
@@ -182,7 +182,7 @@ class Broker:
                 queue.jobs.extendleft(reversed(job_ids))  # the worker is gone; _on_death will replace it
                 continue
             queue.bytes -= sum(map(len, requests))
-            self._busy[route] = Busy(job_ids, now_us, pid)
+            self._busy[route] = BusyWorker(job_ids, now_us, pid)
 
     def tick(self, now: ClockReading) -> None:
         """Restart dead workers, kill stuck ones and dispatch queued jobs."""
@@ -217,7 +217,7 @@ class Broker:
         if self._own_directory is not None:
             shutil.rmtree(self._own_directory, ignore_errors=True)
 
-    def _start(self, process: Process, now: ClockReading) -> None:
+    def _start(self, process: WorkerSlot, now: ClockReading) -> None:
         process.started_us = now.boot_us
         command = [sys.executable, "-m", "nodes.rooms.server.worker", self._endpoint, str(os.getpid())]
         process.end, held = with_reserve(os.pipe)
@@ -227,7 +227,7 @@ class Broker:
             os.close(held)
         self._loop.register(process.end, partial(self._on_death, process))
 
-    def _on_death(self, process: Process, now: ClockReading) -> None:
+    def _on_death(self, process: WorkerSlot, now: ClockReading) -> None:
         """Requeue the jobs of a dead worker and schedule its restart."""
         assert process.popen is not None
         pid, status = process.popen.pid, process.popen.wait()
@@ -255,7 +255,7 @@ class Broker:
             del self._jobs[job_id]
             self.ignored["job dropped"] += 1
 
-    def _kill(self, busy: Busy) -> None:
+    def _kill(self, busy: BusyWorker) -> None:
         for process in self._pool:
             if process.popen is not None and process.popen.pid == busy.pid:
                 self.ignored["worker stuck"] += 1

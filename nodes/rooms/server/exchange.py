@@ -19,7 +19,7 @@ S = TypeVar("S", bound=Hashable)
 """Session type: the connection on which a payload arrived and its replies are sent. The core only compares sessions."""
 
 
-class Workers(Protocol):
+class WorkerPool(Protocol):
     """Interface of the worker pool that decodes and encodes for REQ peers (nodes.rooms.server.broker).
 
     `done` is called asynchronously, with `now` as its last argument. While `is_full` returns True for a payload's size,
@@ -33,7 +33,7 @@ class Workers(Protocol):
     def encode(self, encoding: str, answers: list[tuple[Any, ...]], done: Callable[..., None]) -> None: ...
 
 
-class Exchange(Generic[S]):
+class ClientExchange(Generic[S]):
     """One client payload, its reply destination and the replies collected so far.
 
     A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After `open`,
@@ -68,7 +68,7 @@ class Exchange(Generic[S]):
         return messages
 
 
-Waiter: TypeAlias = tuple[Exchange[S], int | None, str, str]
+Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str]
 """Context submitted with a command and returned by the replica with its answer.
 
 The fields are the exchange, the faculty id, the transaction leg (or registrar's verb) and the transaction id.
@@ -82,13 +82,13 @@ class Outbox(Generic[S]):
     peers if `for_all` is set.
     """
 
-    def __init__(self, workers: Workers, *, for_all: bool) -> None:
+    def __init__(self, workers: WorkerPool, *, for_all: bool) -> None:
         self._workers = workers
         self._for_all = for_all
-        self._waiting: dict[S, tuple[Exchange[S], list[bytes]]] = {}
+        self._waiting: dict[S, tuple[ClientExchange[S], list[bytes]]] = {}
         self._payloads: list[tuple[S, bytes]] = []
 
-    def answer(self, exchange: Exchange[S], answer: Proposal | RegistrarAnswer) -> None:
+    def answer(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Queue one reply of an exchange, encoding it here or in a worker."""
         if exchange.pattern == "async" and not self._for_all:
             self.put(exchange, answer)
@@ -98,7 +98,7 @@ class Outbox(Generic[S]):
             answers = [tagged(answer) for answer in exchange.answers]
             self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
 
-    def put(self, exchange: Exchange[S], answer: Proposal | RegistrarAnswer) -> None:
+    def put(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Encode a reply or a hold expiry notification in this process and queue it."""
         message = wire.encode(answer, exchange.encoding)
         waiting = self._waiting.get(exchange.session)

@@ -17,7 +17,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render
-from nodes.rooms.clients.program_crowd import Wish
+from nodes.rooms.clients.program_crowd import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.cluster.observe import fetch_status
 from ops.lab.drills.tcp_relay import Relay, Way
@@ -52,7 +52,7 @@ def cp2(stage: Stage) -> Case:
     """Check that concurrent requests from all programs are answered and that no room is granted twice."""
     term = _term("CP2")
     requests = [
-        Wish(faculty, ProgramRequest(name, 3, 1, term))
+        PendingRequest(faculty, ProgramRequest(name, 3, 1, term))
         for faculty in stage.config.faculties for name in faculty.programs.values()
     ]  # fmt: skip
     results = stage.ask(requests, len(requests))
@@ -147,7 +147,7 @@ def cp10(stage: Stage, directory: Path) -> Case:
                 relay.restore()
 
         with _in_background(cut_and_restore):
-            [result] = stage.ask([Wish(faculty, request)], 1)
+            [result] = stage.ask([PendingRequest(faculty, request)], 1)
         _await_quiescence(stage)
         times = _times_confirmed(stage, result)
     return Case("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
@@ -165,11 +165,12 @@ def _ask(stage: Stage, faculty: FacultyConfig, term: str, *rooms: tuple[int, int
     return results
 
 
-def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[Wish]:
+def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[PendingRequest]:
     """Build a request for each (classrooms, labs) pair, cycling through the faculty's programs."""
     names = list(faculty.programs.values()) or [faculty.name]
     return [
-        Wish(faculty, ProgramRequest(names[number % len(names)], *asked, term)) for number, asked in enumerate(rooms)
+        PendingRequest(faculty, ProgramRequest(names[number % len(names)], *asked, term))
+        for number, asked in enumerate(rooms)
     ]
 
 

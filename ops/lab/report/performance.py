@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.program_crowd import Wish
+from nodes.rooms.clients.program_crowd import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.lab.report.facts import Load, Round, Step, Strike
 from ops.lab.report.stage import Stage
@@ -43,7 +43,7 @@ def rounds(stage: Stage, columns: Iterable[Load], repeat: int) -> Iterator[Round
         for load in columns:
             term = f"{load.pattern}-{load.classrooms}-{load.labs}-{number}"
             requests = [
-                Wish(faculty, ProgramRequest(name, load.classrooms, load.labs, term))
+                PendingRequest(faculty, ProgramRequest(name, load.classrooms, load.labs, term))
                 for faculty in stage.faculties(load.pattern)[:FACULTIES]
                 for name in list(faculty.programs.values())[:FACULTIES]
             ]

@@ -10,11 +10,11 @@ from typing import Any, Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.journal import Journal
-from nodes.rooms.clients.program_crowd import Wish, run_crowd
+from nodes.rooms.clients.journal import ResultJournal
+from nodes.rooms.clients.program_crowd import PendingRequest, run_crowd
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Security, context
+from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import RunningCluster
 from ops.terminal.exits import UNREACHABLE, Stopped
@@ -36,19 +36,22 @@ class Stage:
         self.cluster = cluster
         self.config = cluster.config
         self.told: list[FinalReply] = []
-        self.journal = Journal()
+        self.journal = ResultJournal()
         self.sockets = sockets
-        self._securities: dict[int, Security] = {}
+        self._securities: dict[int, SocketSecurity] = {}
 
     def ask(
-        self, wishes: Iterable[Wish], in_flight_max: int, on_told: Callable[[FinalReply], None] = lambda _: None
+        self,
+        wishes: Iterable[PendingRequest],
+        in_flight_max: int,
+        on_told: Callable[[FinalReply], None] = lambda _: None,
     ) -> list[FinalReply]:
         """Send the requests, at most `in_flight_max` at a time, and return their results."""
         results = run_crowd(self.config, wishes, in_flight_max, self.sockets, self._security_of, on_told, self.journal)
         self.told += results
         return results
 
-    def _security_of(self, faculty_id: int) -> Security:
+    def _security_of(self, faculty_id: int) -> SocketSecurity:
         """Return the credentials of the faculty's coordinator key, which may act for all of its programs."""
         security = self._securities.get(faculty_id)
         if security is None:
@@ -59,11 +62,11 @@ class Stage:
         """Return the faculties that use the given messaging pattern."""
         return [faculty for faculty in self.config.faculties if faculty.pattern == pattern]
 
-    def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[Wish]:
+    def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[PendingRequest]:
         """Build `count` requests, spread over all programs and over as many terms as are needed to fit them."""
         programs = [(faculty, name) for faculty in self.config.faculties for name in faculty.programs.values()]
         return [
-            Wish(faculty, ProgramRequest(name, classrooms, labs, f"{term_prefix}-{number // TERM_REQUESTS}"))
+            PendingRequest(faculty, ProgramRequest(name, classrooms, labs, f"{term_prefix}-{number // TERM_REQUESTS}"))
             for number in range(count)
             for faculty, name in [programs[number % len(programs)]]
         ]

@@ -13,7 +13,7 @@ from uuid import UUID
 
 from es.testing.cluster import SimulatedCluster
 from es.testing.faults import CALM
-from nodes.rooms.clients.program import Asking, NoAnswer, ProgramReply, TimeLimit
+from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from ops.lab.sim.connections import Connections
@@ -54,10 +54,10 @@ class Program:
     name: str
     faculty: VirtualFaculty
     encoding: Encoding
-    limit: TimeLimit
+    limit: AdaptiveTimeout
     request: ProgramRequest
     rival: Program | None = None
-    asking: Asking | None = None
+    asking: RequestRetryState | None = None
     peer: bytes = b""
     connections: int = 0
     is_done: bool = True
@@ -94,8 +94,8 @@ class FacultiesLoad:
             for name in names:
                 encoding = self.random.choice(list(Encoding))
                 request = ProgramRequest(name, 1, 0)
-                rival = Program(f"{name}, rival", faculty, encoding, TimeLimit(*LIMIT_US), request)
-                program = Program(name, faculty, encoding, TimeLimit(*LIMIT_US), request, rival)
+                rival = Program(f"{name}, rival", faculty, encoding, AdaptiveTimeout(*LIMIT_US), request)
+                program = Program(name, faculty, encoding, AdaptiveTimeout(*LIMIT_US), request, rival)
                 self.programs.append(program)
                 cluster.after(self.random.randint(*THINK_US), self._begin, program)
         self._plan_fault()
@@ -143,10 +143,10 @@ class FacultiesLoad:
         request = program.request
         assert request.transaction_id is not None
         self.journal.requested((program.faculty.id, request.transaction_id), request)
-        program.asking = Asking(request, program.limit, self.cluster.now_us, program.encoding)
+        program.asking = RequestRetryState(request, program.limit, self.cluster.now_us, program.encoding)
         self._attempt(program, program.asking)
 
-    def _attempt(self, program: Program, asking: Asking) -> None:
+    def _attempt(self, program: Program, asking: RequestRetryState) -> None:
         """Close the current connection and retry on a new one, or give up if no attempts remain."""
         if program.asking is not asking:
             return
@@ -163,7 +163,7 @@ class FacultiesLoad:
         self.network.send(program.name, faculty.name, faculty.on_request, program.peer, asking.payload)
         self.cluster.after(max(until_us - now_us, 0), self._time_out, program, asking, program.connections)
 
-    def _time_out(self, program: Program, asking: Asking, connection: int) -> None:
+    def _time_out(self, program: Program, asking: RequestRetryState, connection: int) -> None:
         if program.asking is asking and program.connections == connection:
             self._attempt(program, asking)
 

@@ -9,7 +9,7 @@ from es.replication import leading as leading_module
 from es.replication.instant import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
-from nodes.rooms.clients.program import Asking
+from nodes.rooms.clients.program import RequestRetryState
 from nodes.rooms.faculty.core import FacultyCore, _Seen
 from nodes.rooms.faculty.effects import Effect, SavePrograms
 from nodes.rooms.faculty.transaction import Transaction
@@ -65,7 +65,7 @@ def _push_to_the_oldest(
         _push_expiry(self, batch, seq, oldest[1], faculty_id)
 
 
-def _trust_refusal(self: Asking, res: Res) -> Res:  # noqa: ARG001 - patched signature
+def _trust_refusal(self: RequestRetryState, res: Res) -> Res:  # noqa: ARG001 - patched signature
     return res
 
 
@@ -102,7 +102,7 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
     ),
     "refusal of one attempt believed": Mutant(
         "A3", "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
-        ((Asking, "_in_doubt", _trust_refusal),)
+        ((RequestRetryState, "_in_doubt", _trust_refusal),)
     ),
     "replaced disk counted": Mutant(
         "R1", "a receipt counts the copy of a disk that was replaced", ((leading_module, "copies", _copies_of_all),)

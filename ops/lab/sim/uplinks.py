@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from nodes.rooms.faculty.uplinks import FreshConnections, LastingConnections
+from nodes.rooms.faculty.uplinks import PerRequestConnections, PersistentConnections
 
 CONNECTIONS_MAX: Final = 2
 """Fewer connections than a faculty has requests in flight, so that some requests must wait."""
@@ -17,7 +17,7 @@ Send = Callable[[str, bytes, bytes], bool]
 """A function that sends (server, route, payload) and returns False if the socket's queue is full."""
 
 
-class DealerUplink(LastingConnections):
+class DealerUplink(PersistentConnections):
     """The uplink of the `async` pattern: one persistent connection per server."""
 
     def __init__(self, name: str, send: Send) -> None:
@@ -42,7 +42,7 @@ class DealerUplink(LastingConnections):
         """Do nothing: the connection stays open after a reply."""
 
 
-class ReqUplink(FreshConnections[bytes]):
+class ReqUplink(PerRequestConnections[bytes]):
     """The uplink of the `lbb` (load-balancing broker) pattern: one connection per transaction."""
 
     def __init__(self, name: str, send: Send) -> None:

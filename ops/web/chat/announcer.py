@@ -16,8 +16,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from nodes.chat.caller import Caller, Failed, Sockets
-from nodes.chat.person import Message, NotKnown, User
+from nodes.chat.caller import RequestFailed, RpcClient, Sockets
+from nodes.chat.person import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, Place
@@ -97,7 +97,7 @@ class Announcer:
             await sender.close()
             await operator.close()
 
-    async def _connect(self, sockets: Sockets) -> tuple[User, Caller]:
+    async def _connect(self, sockets: Sockets) -> tuple[User, RpcClient]:
         """Return the announcer's client and an operator client, which creates groups for new programs.
 
         Waits until their keys exist, because the chat may still be being set up.
@@ -105,7 +105,7 @@ class Announcer:
         config = self._place.config
         while True:
             with suppress(KeysError):
-                return User(config, ANNOUNCER, sockets, lambda _: None), Caller(config, OPERATOR, sockets)
+                return User(config, ANNOUNCER, sockets, lambda _: None), RpcClient(config, OPERATOR, sockets)
             await asyncio.sleep(AGAIN_S)
 
     def _load_position(self) -> int:
@@ -119,7 +119,7 @@ class Announcer:
             events = self._follower.log.events(types=TOLD, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 
-    async def _announce(self, event: LogEvent, sender: User, operator: Caller) -> None:
+    async def _announce(self, event: LogEvent, sender: User, operator: RpcClient) -> None:
         """Send an event's messages, retrying each after transient failures."""
         for group, text in self._translated(event).items():
             await self._send(group, text, sender, operator)
@@ -145,17 +145,17 @@ class Announcer:
         if len(self._translations) > TRANSLATED_MAX:
             self._translations.popitem(last=False)
 
-    async def _send(self, group: str, text: str, sender: User, operator: Caller) -> None:
-        unconfirmed: Message | None = None
+    async def _send(self, group: str, text: str, sender: User, operator: RpcClient) -> None:
+        unconfirmed: NumberedMessage | None = None
         while True:
             try:
                 await (sender.send(group, text) if unconfirmed is None else sender.send_again(unconfirmed))
                 return
-            except NotKnown as failed:
+            except DeliveryUnknown as failed:
                 unconfirmed = failed.message
-            except Failed as failed:
+            except RequestFailed as failed:
                 if failed.code == UNKNOWN_GROUP:
-                    with suppress(Failed):
+                    with suppress(RequestFailed):
                         await operator.ask(MANAGER, CreateGroup(group))
                 elif not failed.may_pass:
                     return

@@ -17,9 +17,9 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from es.names import plain
-from nodes.chat.caller import Failed, Sockets
-from nodes.chat.messages_file import Record
-from nodes.chat.person import Advertiser, Censor, Event, User
+from nodes.chat.caller import RequestFailed, Sockets
+from nodes.chat.messages_file import MessageRecord
+from nodes.chat.person import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, USER
 from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
@@ -96,7 +96,7 @@ class Conversation:
             while (message := await self._websocket.receive())["type"] == "websocket.receive":
                 self._on_text(message.get("text") or "")
             if message.get("code") in LOST and isinstance(self._person, User):
-                with suppress(Failed):
+                with suppress(RequestFailed):
                     await self._person.logout()
         finally:
             sender.cancel()
@@ -128,7 +128,7 @@ class Conversation:
             frame = None
         self._frames.put_nowait(frame)
 
-    def _on_event(self, event: Event) -> None:
+    def _on_event(self, event: ChatEvent) -> None:
         kind, fields = event
         if "text" in fields:
             fields = self._for_display(fields)
@@ -165,12 +165,12 @@ class Conversation:
         ]
 
     async def _history(self, group: str) -> Sequence[Frame]:
-        """Return a group's recent messages, or only the person's own if they may not read it. Raises Failed."""
+        """Return a group's recent messages, or only the person's own if they may not read it. Raises RequestFailed."""
         is_reader = isinstance(self._person, Censor) or group in self._own_groups
         records = await self._stored.latest(group)
         return [self._message_of(record) for record in records if is_reader or record.author == str(self._who)]
 
-    def _message_of(self, record: Record) -> Frame:
+    def _message_of(self, record: MessageRecord) -> Frame:
         kind, _, author = record.author.partition(":")
         fields = {"group": record.group, "number": record.number, "author": author, "text": record.text}
         tipo = "ADVERT" if kind == ADVERTISER else "MESSAGE"
@@ -190,13 +190,13 @@ class Conversation:
     async def _enter(self, shown: Any) -> Mapping[str, Any]:
         """Log in, retrying until the chat responds. Return the person's own groups and all groups.
 
-        `shown` identifies the messages that the page already has, as in `User.login`. Raises Failed.
+        `shown` identifies the messages that the page already has, as in `User.login`. Raises RequestFailed.
         """
         while True:
             try:
                 every = await self._person.groups()
                 own = await self._person.login(shown) if isinstance(self._person, User) else []
-            except Failed as failed:
+            except RequestFailed as failed:
                 if not failed.may_pass:
                     raise
                 self._push({"tipo": "AWAY"})
@@ -221,12 +221,12 @@ class Conversation:
         """Handle a request from the page and push the result with the request's id."""
         try:
             frame = {"tipo": "DONE", "clock": clock(time.time_ns() // 1_000)[:5], **await self._execute(fields)}
-        except Failed as failed:
+        except RequestFailed as failed:
             frame = {"tipo": "NOT_KNOWN" if failed.code == NOT_KNOWN else "FAILED", "why": self._error_text(failed)}
         self._push({**frame, "id": fields.get("id")})
 
     async def _execute(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Execute a request from the page and return the fields of its reply. Raises Failed."""
+        """Execute a request from the page and return the fields of its reply. Raises RequestFailed."""
         group, text, shown = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
         match self._person, fields.get("do"):
             case _, "enter":
@@ -256,7 +256,7 @@ class Conversation:
                 take_note(self._shared.place.directory, self._who.name, about, str(fields.get("note", "")))
         return {}
 
-    def _error_text(self, failed: Failed) -> str:
+    def _error_text(self, failed: RequestFailed) -> str:
         known = self._say.table("chat.failed")
         code = UNREACHABLE if failed.code in (NOT_ACTIVE, NO_QUORUM) else failed.code
         return self._say(f"chat.failed.{code if code in known else 'other'}", code=failed.code)

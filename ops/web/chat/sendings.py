@@ -10,7 +10,7 @@ import asyncio
 from collections import OrderedDict
 from typing import Final, TypeAlias
 
-from nodes.chat.person import Advertiser, NotKnown, User
+from nodes.chat.person import Advertiser, DeliveryUnknown, User
 
 REMEMBERED_MAX: Final = 10_000
 
@@ -25,12 +25,15 @@ class Sendings:
         self._attempts: OrderedDict[Name, asyncio.Task[int]] = OrderedDict()
 
     async def send(self, writer: User | Advertiser, name: Name, group: str, text: str) -> int:
-        """Send a message at most once per `name`, and return how many screens received it. Raises NotKnown or Failed.
+        """Send a message at most once per `name`, and return how many screens received it. Raises DeliveryUnknown or
+        Failed.
         """
         attempt = self._attempts.get(name)
         if attempt is None or (attempt.done() and attempt.exception() is not None):
             failed = attempt and attempt.exception()
-            again = writer.send_again(failed.message) if isinstance(failed, NotKnown) else writer.send(group, text)
+            again = (
+                writer.send_again(failed.message) if isinstance(failed, DeliveryUnknown) else writer.send(group, text)
+            )
             attempt = self._attempts[name] = asyncio.create_task(again)
             if len(self._attempts) > REMEMBERED_MAX:
                 self._attempts.popitem(last=False)

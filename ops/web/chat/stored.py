@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from nodes.chat.caller import Caller, Failed, Sockets
-from nodes.chat.messages_file import Record
-from nodes.chat.storage import Storage
+from nodes.chat.caller import RequestFailed, RpcClient, Sockets
+from nodes.chat.messages_file import MessageRecord
+from nodes.chat.storage import QuorumClient
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import OPERATOR
@@ -26,14 +26,14 @@ class StoredMessages:
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:
         self._config, self._sockets = config, sockets
-        self._caller: Caller | None = None
+        self._caller: RpcClient | None = None
         self._starts: dict[str, int] = {}
         """Message number from which to read each group's history. It is cached because stores can only be read forward.
         """
 
-    async def latest(self, group: str) -> Sequence[Record]:
-        """Return a group's last LATEST_MAX messages. Raises Failed or KeysError."""
-        found: list[Record] = []
+    async def latest(self, group: str) -> Sequence[MessageRecord]:
+        """Return a group's last LATEST_MAX messages. Raises RequestFailed or KeysError."""
+        found: list[MessageRecord] = []
         after: int | None = self._starts.get(group, 0)
         while after is not None:
             records, after = await self._storage().read(group, after)
@@ -42,34 +42,34 @@ class StoredMessages:
             self._starts[group] = found[0].number - 1
         return found
 
-    async def read(self, group: str, numbers: Collection[int]) -> Sequence[Record]:
+    async def read(self, group: str, numbers: Collection[int]) -> Sequence[MessageRecord]:
         """Return a group's messages with the given numbers, omitting any that cannot be read after a few attempts."""
-        found: list[Record] = []
+        found: list[MessageRecord] = []
         for _ in range(ATTEMPTS):
             try:
                 found = await self._read(group, numbers)
-            except (Failed, KeysError):
+            except (RequestFailed, KeysError):
                 break
             if len(found) >= len(numbers):
                 break
             await asyncio.sleep(AGAIN_S)
         return found
 
-    async def _read(self, group: str, numbers: Collection[int]) -> list[Record]:
-        """Make one attempt to read the messages. Raises Failed or KeysError."""
+    async def _read(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
+        """Make one attempt to read the messages. Raises RequestFailed or KeysError."""
         storage, last = self._storage(), max(numbers)
-        found: list[Record] = []
+        found: list[MessageRecord] = []
         after: int | None = min(numbers) - 1
         while after is not None and after < last:
             records, after = await storage.read(group, after)
             found += [record for record in records if record.number in numbers]
         return found
 
-    def _storage(self) -> Storage:
+    def _storage(self) -> QuorumClient:
         """Return a storage client, connecting on first use. Raises KeysError."""
         if self._caller is None:  # created lazily: a chat that is still being set up has no keys
-            self._caller = Caller(self._config, OPERATOR, self._sockets)
-        return Storage(self._caller)
+            self._caller = RpcClient(self._config, OPERATOR, self._sockets)
+        return QuorumClient(self._caller)
 
     async def close(self) -> None:
         """Close the connections."""

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import NoReply, Proposed, RegistrarRequest, ask_servers
+from nodes.rooms.clients.registrar import NoReply, ProposalReply, RegistrarRequest, ask_servers
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CorrectRequest, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import security_of
@@ -124,7 +124,7 @@ class Acts:
             security = security_of(self._config, principals.faculty(faculty_id))
             within_us = self._config.timing.answer_ms * 1_000
             reply = ask_servers(servers, request, within_us, context=sockets, security=security)
-            if isinstance(reply, Proposed):
+            if isinstance(reply, ProposalReply):
                 return reply.proposal
             return None if isinstance(reply, NoReply) else reply.answer
 

@@ -9,8 +9,8 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.lists.hours import HoursReader, Unclear
-from nodes.rooms.lists.wish_rows import Asked
+from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
+from nodes.rooms.lists.wish_rows import ParsedRequestRow
 from nodes.rooms.lists.wishes import one_section
 from ops.rooms.hours_words import hours_in_words
 from ops.web.forms import form_of
@@ -53,14 +53,14 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
         story, say = asked_story(request), texts_in(request)
         typed = str((await form_of(request)).get("cuando", "")).strip()[:500]
         try:
-            hours = HoursReader([typed]).read(typed)
-        except Unclear as unclear:
+            hours = MeetingTimeParser([typed]).read(typed)
+        except AmbiguousText as unclear:
             return shown(request, story, typed, told([unclear.remark], say)[0])
         assert story.fit is not None, "may_change requires meeting times"
         if hours == story.fit.hours:
             return RedirectResponse(f"{PATH}/{story.number}", 303)
         fit = story.fit._replace(hours=hours)
-        asked = Asked(story.faculty_id, story.program, story.asked_classrooms, story.asked_labs, fit)
+        asked = ParsedRequestRow(story.faculty_id, story.program, story.asked_classrooms, story.asked_labs, fit)
         found = one_section(asked, typed, story.term)
         trials = await run_in_threadpool(
             trials_of, config, found.wishes, story.term, replaces=True, changed=story.transaction_id

@@ -8,7 +8,7 @@ from typing import Final
 from starlette.datastructures import FormData
 
 from nodes.rooms.lists.columns import PASSED, Column
-from nodes.rooms.lists.remarks import ListInvalid, Remark
+from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import Sending, rooms_now
@@ -18,12 +18,12 @@ from projections.rooms.commands import Result
 SHOWN_LINES: Final = 5
 
 
-def told(remarks: Iterable[Remark], say: Texts) -> Sequence[str]:
+def told(remarks: Iterable[Diagnostic], say: Texts) -> Sequence[str]:
     """Return a translated message for each note or error."""
     return [_translate(remark, say) for remark in remarks]
 
 
-def refused(invalid: ListInvalid, say: Texts) -> str:
+def refused(invalid: InvalidImportFile, say: Texts) -> str:
     """Return the translated reason why a file could not be imported."""
     return _translate(invalid.remark, say)
 
@@ -57,7 +57,7 @@ def _rooms(result: Result | Res, say: Texts) -> str:
     return shortened(rooms_now(result), TO) or say("wishes.nothing")
 
 
-def _translate(remark: Remark, say: Texts) -> str:
+def _translate(remark: Diagnostic, say: Texts) -> str:
     known = say.table("lists.holds")
     a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
     sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)

@@ -11,9 +11,9 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
-from nodes.rooms.lists.former import Wish
-from nodes.rooms.lists.trial import Trial
-from nodes.rooms.lists.wishes import WishList
+from nodes.rooms.lists.former import ImportedRequest
+from nodes.rooms.lists.trial import PreviewRow
+from nodes.rooms.lists.wishes import RequestImport
 from ops.log.child import Child, ChildEnded
 from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.rooms.send_wishes import Sending, rehearsed
@@ -34,15 +34,15 @@ class Listed:
 
     name: str
     term: str
-    found: WishList
-    trials: Sequence[Trial] | None
+    found: RequestImport
+    trials: Sequence[PreviewRow] | None
     sending: Sending | None = None
     trouble: str | None = None
     replaces: bool | None = None
     changed: str | None = None
 
     @property
-    def wishes(self) -> Sequence[Wish]:
+    def wishes(self) -> Sequence[ImportedRequest]:
         """The requests in file order."""
         return self.found.wishes if self.trials is None else [trial.wish for trial in self.trials]
 
@@ -56,8 +56,13 @@ def own_faculties(config: ClusterConfig, person: Person | None) -> dict[int, str
 
 
 def trials_of(
-    config: ClusterConfig, wishes: Sequence[Wish], term: str, *, replaces: bool = False, changed: str | None = None
-) -> Sequence[Trial] | None:
+    config: ClusterConfig,
+    wishes: Sequence[ImportedRequest],
+    term: str,
+    *,
+    replaces: bool = False,
+    changed: str | None = None,
+) -> Sequence[PreviewRow] | None:
     """Dry-run the requests against the current state in a child process. Return None if no local log is readable."""
     try:
         rehearse = partial(_dry_run, config, wishes, term, replaces, changed)
@@ -73,7 +78,7 @@ def trials_of(
 
 
 def _dry_run(
-    config: ClusterConfig, wishes: Sequence[Wish], term: str, replaces: bool, changed: str | None
-) -> Iterator[Sequence[Trial]]:
+    config: ClusterConfig, wishes: Sequence[ImportedRequest], term: str, replaces: bool, changed: str | None
+) -> Iterator[Sequence[PreviewRow]]:
     state = read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]))
     yield rehearsed(state, wishes, config, term, again=True, replaces=replaces, changed=changed)

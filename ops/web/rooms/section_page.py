@@ -10,10 +10,10 @@ from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
-from nodes.rooms.lists.former import Former, Wish
-from nodes.rooms.lists.remarks import Remark, Remarks
-from nodes.rooms.lists.sections import LeftOut
-from nodes.rooms.lists.trial import Trial
+from nodes.rooms.lists.former import ImportedRequest, SupersededAllocation
+from nodes.rooms.lists.remarks import Diagnostic, Diagnostics
+from nodes.rooms.lists.sections import SkippedRow
+from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.lists.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words, unbroken
@@ -51,7 +51,7 @@ class SectionRow(NamedTuple):
     request: int | None = None
 
 
-def left_out_row(row: LeftOut, say: Texts) -> SectionRow:
+def left_out_row(row: SkippedRow, say: Texts) -> SectionRow:
     """Build the table row for an input row that could not be parsed, with the reason."""
     sentences = told([remark._replace(lines=(), sheet=None) for remark in row.why], say)
     why = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
@@ -59,7 +59,7 @@ def left_out_row(row: LeftOut, say: Texts) -> SectionRow:
 
 
 def section_row(
-    wish: Wish,
+    wish: ImportedRequest,
     typed: str,
     result: Result | Res | None,
     rooms: Collection[str],
@@ -94,7 +94,7 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
     return {part: found for part, found in parts.items() if found}
 
 
-def former_in_words(former: Sequence[Former], say: Texts) -> str:
+def former_in_words(former: Sequence[SupersededAllocation], say: Texts) -> str:
     """Describe the rooms and times that a section has now, which its changed row may replace."""
     return "; ".join(
         f"{shortened(tuple(allocation.rooms), TO)} {unbroken(hours_in_words(allocation.hours, say))}"
@@ -114,7 +114,7 @@ def section_page(
     say, found, sending = texts_in(request), listed.found, listed.sending
     rooms = {cell.room.id for cell in plans.plan(listed.term).cells}
     own = own_faculties(config, person_of(request))
-    trials: Sequence[Trial | None] = listed.trials or [None] * len(listed.wishes)
+    trials: Sequence[PreviewRow | None] = listed.trials or [None] * len(listed.wishes)
     rows = []
     for asked, wish, trial in zip(found.wishes, listed.wishes, trials, strict=True):
         result: Result | Res | None = trial.result if trial and not sending else None
@@ -133,9 +133,9 @@ def section_page(
         f"{trial.wish.program} {(trial.wish.fit or ANY).group}".rstrip(): former_in_words(trial.former, say)
         for trial in listed.trials or () if trial.former
     }  # fmt: skip
-    notes = Remarks(found.notes)
+    notes = Diagnostics(found.notes)
     for trial in listed.trials or ():
-        notes.extend(Remark("gone", (label,), (trial.wish.line,)) for label in trial.gone)
+        notes.extend(Diagnostic("gone", (label,), (trial.wish.line,)) for label in trial.gone)
     columns = {
         name: titles(found.columns, *holds)
         for name, holds in (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.rooms.lists.hours import HoursReader, Unclear
+from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
 from ops.web.rooms.list_words import told
 from ops.web.texts import Texts
 from projections.rooms.hours import Hours
@@ -27,7 +27,7 @@ def hours_typed(text: str, say: Texts) -> Typed:
     if not text:
         return Typed("")
     try:
-        return Typed(text, HoursReader([text]).read(text))
-    except Unclear as unclear:
+        return Typed(text, MeetingTimeParser([text]).read(text))
+    except AmbiguousText as unclear:
         [sentence] = told([unclear.remark], say)
         return Typed(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

@@ -20,9 +20,9 @@ from starlette.routing import BaseRoute, Route
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.lists.former import Wish
-from nodes.rooms.lists.remarks import ListInvalid
-from nodes.rooms.lists.trial import Trial
+from nodes.rooms.lists.former import ImportedRequest
+from nodes.rooms.lists.remarks import InvalidImportFile
+from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.lists.wishes import read_wishes
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
@@ -57,7 +57,7 @@ class Row(NamedTuple):
     `gets` lists its rooms, or `why` explains its refusal. If `is_known`, it was already sent as number `request`.
     """
 
-    wish: Wish
+    wish: ImportedRequest
     faculty: str
     asked: str
     has: int | None
@@ -96,7 +96,7 @@ def routes(
         )  # fmt: skip
         try:
             found = await run_in_threadpool(read)
-        except ListInvalid as invalid:
+        except InvalidImportFile as invalid:
             return await form(
                 request, 400, error=f"{file.filename}: {refused(invalid, say)}", columns=invalid.columns,
                 sheets=sheets, first_day=first_day, term=term, faculty_id=own, apart="aparte" in fields,
@@ -186,7 +186,7 @@ def _send(listed: Listed, sending: Sending, before: Callable[[], None]) -> None:
 
 def _rows(listed: Listed, faculties: dict[int, str], follower: Follower, say: Texts) -> Sequence[Row]:
     """Build the table rows, with dry-run results before sending and actual results afterwards."""
-    trials: Sequence[Trial | None] = listed.trials or [None] * len(listed.wishes)
+    trials: Sequence[PreviewRow | None] = listed.trials or [None] * len(listed.wishes)
     results = listed.sending.results if listed.sending else {}
     rows = []
     for wish, trial in zip(listed.wishes, trials, strict=True):

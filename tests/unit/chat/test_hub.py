@@ -10,7 +10,7 @@ import pytest
 from es.replication.fold import Fold
 from es.replication.instant import ClockReading
 from nodes.chat import hub as hub_module
-from nodes.chat.hub import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, Hub
+from nodes.chat.hub import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, SubscriptionHub
 from nodes.chat.recent_numbers import KEPT_MAX, RecentNumbers
 from nodes.chat.wire import Publish
 from nodes.keys.principals import Principal
@@ -24,9 +24,9 @@ OWN = {"ana": ["one", "two"], "luis": ["one", "two"]}
 NOW = ClockReading(boot_us=7, wall_us=1_766_000_000_000_000)
 
 
-def founded_hub() -> Hub[str]:
+def founded_hub() -> SubscriptionHub[str]:
     """It has led for long."""
-    hub: Hub[str] = Hub()
+    hub: SubscriptionHub[str] = SubscriptionHub()
     hub.follow(founded(OWN))
     return hub
 
@@ -35,35 +35,35 @@ def test_a_hub_may_begin_with_a_state_of_the_log() -> None:
     state = Fold([GroupRegistry()])
     for batch in founded(OWN):
         state.apply(batch)
-    hub: Hub[str] = Hub(state)
+    hub: SubscriptionHub[str] = SubscriptionHub(state)
     hub.follow([batch_of([GroupCreated("three")], first_seq=state.seq + 1)])
     assert hub.topics.keys() == {"one", "two", "three"}
 
 
 def login(
-    hub: Hub[str], who: Principal, *, session: str | None = None, now_us: int = 0, again: bool = False,
+    hub: SubscriptionHub[str], who: Principal, *, session: str | None = None, now_us: int = 0, again: bool = False,
     shown: Mapping[str, int] | None = None, counts: bool = False,
 ) -> None:  # fmt: skip
     asked = hub.login(who, session or who.name, Encoding.JSON, now_us, again=again, shown=shown, counts=counts)
     assert asked == "OK"
 
 
-def heard(hub: Hub[str]) -> list[tuple[str, str, int]]:
+def heard(hub: SubscriptionHub[str]) -> list[tuple[str, str, int]]:
     """By session: which kind of event, and its number."""
     return [(one.session, parse(one.payload).items[0]["tipo"], one.number) for one in hub.deliveries()]
 
 
-def said(hub: Hub[str], session: str) -> list[Mapping[str, Any]]:
+def said(hub: SubscriptionHub[str], session: str) -> list[Mapping[str, Any]]:
     """The events for one screen."""
     return [parse(one.payload).items[0] for one in hub.deliveries() if one.session == session]
 
 
-def publish(hub: Hub[str], *numbers: int, group: str = "one") -> None:
+def publish(hub: SubscriptionHub[str], *numbers: int, group: str = "one") -> None:
     for number in numbers:
         hub.publish(ANA, Publish(group, number, "text"), NOW)
 
 
-def begun_hub() -> Hub[str]:
+def begun_hub() -> SubscriptionHub[str]:
     """It begins to lead at 0, and two stores have told it what they have."""
     hub = founded_hub()
     hub.begin(0)
@@ -270,7 +270,7 @@ def test_screens_are_told_when_their_user_is_put_into_a_group_or_taken_out() -> 
 
 
 def test_in_large_groups_people_are_counted_for_screens_that_want_that() -> None:
-    hub: Hub[str] = Hub()
+    hub: SubscriptionHub[str] = SubscriptionHub()
     everyone = {f"user-{number}": ["all"] for number in range(NAMED_MAX)}
     hub.follow(founded({**everyone, "ana": ["all", "small"], "luis": ["all", "small"]}))
     login(hub, ANA, shown={}, counts=True)

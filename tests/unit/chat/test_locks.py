@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from nodes.chat.locks import CONFIRMED_US, EPOCH_NUMBERS, LEASE_US, SUCCESSION_US, WAIT_US, LockAnswer, Locks
+from nodes.chat.locks import CONFIRMED_US, EPOCH_NUMBERS, LEASE_US, SUCCESSION_US, WAIT_US, LockAnswer, LockTable
 from nodes.keys.principals import Principal
 
 ANA, LUIS, EVA = (Principal("user", name) for name in ("ana", "luis", "eva"))
 
 
-def service(epoch: int = 1, now_us: int = 0) -> Locks[str]:
+def service(epoch: int = 1, now_us: int = 0) -> LockTable[str]:
     """One that has its epoch and was confirmed."""
-    locks: Locks[str] = Locks()
+    locks: LockTable[str] = LockTable()
     locks.begin(epoch, now_us)
     locks.confirm(now_us)
     return locks
 
 
-def wish(locks: Locks[str], who: Principal, group: str = "one", doing: str = "1", now_us: int = 0) -> list[LockAnswer]:
+def wish(
+    locks: LockTable[str], who: Principal, group: str = "one", doing: str = "1", now_us: int = 0
+) -> list[LockAnswer]:
     told = locks.lock(group, who, doing, who.name, now_us)
     return [*locks.tick(now_us)] if told is None else [told]
 

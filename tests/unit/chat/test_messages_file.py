@@ -8,20 +8,20 @@ from pathlib import Path
 import pytest
 
 from nodes.chat import messages_file
-from nodes.chat.messages_file import FILE, MessagesFile, Record, StoreFailed
+from nodes.chat.messages_file import FILE, MessageDatabase, MessageRecord, StoreFailed
 
 SAMPLE = Path(__file__).parent / "messages-format-1.sqlite.xz"
 """Written by the first release that had a chat."""
 
-HELLO = Record("Biología", 1, "user:ana", "¡Hola! 👩‍🏫", 1_766_000_000_000_000)
+HELLO = MessageRecord("Biología", 1, "user:ana", "¡Hola! 👩‍🏫", 1_766_000_000_000_000)
 
 
 @pytest.fixture
-def file(tmp_path: Path) -> MessagesFile:
-    return MessagesFile(tmp_path, "chat")
+def file(tmp_path: Path) -> MessageDatabase:
+    return MessageDatabase(tmp_path, "chat")
 
 
-def test_a_message_is_kept_once_and_never_changed(file: MessagesFile) -> None:
+def test_a_message_is_kept_once_and_never_changed(file: MessageDatabase) -> None:
     other = HELLO._replace(text="Adiós")
     added = file.do([lambda it: it.add(HELLO), lambda it: it.add(HELLO), lambda it: it.add(other)])
     assert added == ["OK", "OK", "CONFLICT"]
@@ -29,11 +29,11 @@ def test_a_message_is_kept_once_and_never_changed(file: MessagesFile) -> None:
     assert file.messages == 1
 
 
-def test_pages_are_bounded_and_go_on_where_they_ended(file: MessagesFile, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pages_are_bounded_and_go_on_where_they_ended(file: MessageDatabase, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(messages_file, "PAGE_BYTES_MAX", 100)
     records = [HELLO._replace(number=number) for number in range(1, 9)]
     file.do([lambda it, one=one: it.add(one) for one in records])
-    found: list[Record] = []
+    found: list[MessageRecord] = []
     page = file.of_group("Biología", 0)
     while not page.is_all:
         found += page.records
@@ -41,8 +41,8 @@ def test_pages_are_bounded_and_go_on_where_they_ended(file: MessagesFile, monkey
     assert [*found, *page.records] == records
 
 
-def test_what_another_store_has_is_copied_once(file: MessagesFile, tmp_path: Path) -> None:
-    other = MessagesFile(tmp_path / "..", "chat")
+def test_what_another_store_has_is_copied_once(file: MessageDatabase, tmp_path: Path) -> None:
+    other = MessageDatabase(tmp_path / "..", "chat")
     other.do([lambda it: it.add(HELLO)])
     page = other.arrived(0)
     for _ in range(2):
@@ -51,28 +51,28 @@ def test_what_another_store_has_is_copied_once(file: MessagesFile, tmp_path: Pat
     assert file.copied("store:2") == (other.file, page.last)
 
 
-def test_another_clusters_file_is_refused(file: MessagesFile, tmp_path: Path) -> None:
+def test_another_clusters_file_is_refused(file: MessageDatabase, tmp_path: Path) -> None:
     file.close()
     with pytest.raises(StoreFailed, match="belongs to cluster 'chat', not to 'other'"):
-        MessagesFile(tmp_path, "other")
+        MessageDatabase(tmp_path, "other")
 
 
-def test_a_damaged_file_says_what_to_do(file: MessagesFile, tmp_path: Path) -> None:
+def test_a_damaged_file_says_what_to_do(file: MessageDatabase, tmp_path: Path) -> None:
     file.close()
     (tmp_path / FILE).write_bytes(b"no database" * 500)
     with pytest.raises(StoreFailed, match="refill it from the other stores"):
-        MessagesFile(tmp_path, "chat")
+        MessageDatabase(tmp_path, "chat")
 
 
 def test_what_format_1_stored_opens(tmp_path: Path) -> None:
     (tmp_path / FILE).write_bytes(lzma.decompress(SAMPLE.read_bytes()))
-    file = MessagesFile(tmp_path, "chat")
+    file = MessageDatabase(tmp_path, "chat")
     assert file.of_group("Biología", 0).records == [HELLO]
     assert file.messages == 1
 
 
 def test_a_new_manager_is_told_the_last_numbers_that_fit_an_answer(
-    file: MessagesFile, monkeypatch: pytest.MonkeyPatch
+    file: MessageDatabase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     groups = ["Biología", "Física", "Biología", "Química"]
     file.do([lambda it, one=one: it.add(HELLO._replace(group=one[1], number=one[0])) for one in enumerate(groups)])

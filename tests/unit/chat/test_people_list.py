@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.remarks import ListInvalid
+from nodes.rooms.lists.remarks import InvalidImportFile
 from ops.chat.people_list import read_people
 
 
@@ -23,5 +23,5 @@ def test_names_and_groups_are_found(text: str, people: dict[str, list[str]], enc
 
 
 def test_an_empty_file_is_refused() -> None:
-    with pytest.raises(ListInvalid):
+    with pytest.raises(InvalidImportFile):
         read_people(b"\n")

@@ -7,7 +7,7 @@ import random
 import pytest
 
 from es.machine import Accepted, ReadResult, Refused
-from nodes.chat.hub import Hub
+from nodes.chat.hub import SubscriptionHub
 from projections.chat import registry
 from projections.chat.checker import check_registry
 from projections.chat.events import EpochBegun, GroupCreated, GroupDestroyed, Joined, Left, Record, UserCreated
@@ -101,7 +101,7 @@ def random_request(drawn: random.Random) -> Request:
 
 def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
     """The hub follows the log; the checker, written apart, finds every user in a group."""
-    drawn, machine, hub = random.Random(17), GroupRegistry(), Hub[str]()
+    drawn, machine, hub = random.Random(17), GroupRegistry(), SubscriptionHub[str]()
     batches = []
     for _ in range(1_000):
         decision = machine.decide(RegistryCommand("operator:local", random_request(drawn)), 0)

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from es.names import composed, is_name
 from es.replication.timing import ORDERS
-from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, Timing, one_host
+from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
 from nodes.config.engine import EngineConfig
 from nodes.config.file import load, render
 
@@ -67,7 +67,7 @@ def test_a_variable_that_is_not_known_is_not_laid_to_the_file(tmp_path: Path) ->
 
 def test_a_profile_replaces_what_lies_below_it_and_is_refined_by_what_stands_beside_it(tmp_path: Path) -> None:
     file = "[timing]\nbeacon_ms = 40\nretry_ms = 900\n"
-    assert read(tmp_path, file).timing == Timing(beacon_ms=40, retry_ms=900)
+    assert read(tmp_path, file).timing == TimingConfig(beacon_ms=40, retry_ms=900)
     assert read(tmp_path, file, overrides={"timing.profile": "slow"}).timing.beacon_ms == 100
     assert read(tmp_path, file, overrides={"timing.profile": "slow"}).timing.retry_ms == 1_000
     refined = read(tmp_path, '[timing]\nprofile = "slow"\nbeacon_ms = 90\n').timing
@@ -190,7 +190,7 @@ def test_an_error_names_file_line_key_and_what_is_wrong(tmp_path: Path, text: st
 )
 def test_timings_are_checked_against_each_other(timing: dict[str, int], expected: str) -> None:
     with pytest.raises(ConfigError) as caught:
-        Timing(**timing)
+        TimingConfig(**timing)
     assert str(caught.value).startswith(expected)
 
 

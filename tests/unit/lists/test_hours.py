@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.hours import HoursReader, Unclear
+from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
 from projections.rooms.hours import hour_texts, hours_in_short, hours_of
 
 
 def read(cell: str, *others: str) -> str:
     """What a cell says in a column with the others."""
-    return ", ".join(hour_texts(HoursReader([cell, *others]).read(cell)))
+    return ", ".join(hour_texts(MeetingTimeParser([cell, *others]).read(cell)))
 
 
 @pytest.mark.parametrize(
@@ -63,7 +63,7 @@ def test_hours_as_people_write_them(typed: str, understood: str) -> None:
     ],
 )
 def test_what_may_mean_two_things_is_refused(typed: str, sentence: str) -> None:
-    with pytest.raises(Unclear) as unclear:
+    with pytest.raises(AmbiguousText) as unclear:
         read(typed)
     assert str(unclear.value) == sentence
 
@@ -73,7 +73,9 @@ def test_a_column_tells_what_one_cell_leaves_open() -> None:
     assert (read("Do 8-10", "Lu 8-10"), read("Do 8-10", "Di 8-10")) == ("SU 08:00-10:00", "TH 08:00-10:00")
     assert read("Seg-Qua 8-10", "Seg-Ter-Qua 8-10") == "MO 08:00-10:00, WE 08:00-10:00"
     assert read("W 6:00-8:50") == read("W 6:00-8:50", "T 2:00-3:15", "F 13:00-14:00") == "WE 06:00-08:50"
-    with pytest.raises(Unclear, match="may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"):
+    with pytest.raises(
+        AmbiguousText, match="may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"
+    ):
         read("W 6:00-8:50", "TTh 2:00-3:15")
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.rooms.lists.remarks import ListInvalid
+from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.rooms import read_rooms
 
 FOLDER = Path(os.environ.get("ROOM_LISTS", "/nowhere"))
@@ -48,7 +48,7 @@ def test_a_list_loads(name: str, columns: str | None, rooms: int, labs: int, joi
 )  # fmt: skip
 def test_the_cause_is_named(name: str, code: str) -> None:
     [path] = FOLDER.glob(name)
-    with pytest.raises(ListInvalid) as invalid:
+    with pytest.raises(InvalidImportFile) as invalid:
         read_rooms(path.read_bytes())
     assert invalid.value.remark.code == code
 

@@ -13,8 +13,8 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from es.names import composed, is_name
-from nodes.rooms.lists.remarks import ListInvalid
-from nodes.rooms.lists.rooms import RoomList, read_rooms
+from nodes.rooms.lists.remarks import InvalidImportFile
+from nodes.rooms.lists.rooms import RoomImport, read_rooms
 from projections.rooms.catalog import Catalog, CatalogInvalid, Room, parse_rooms
 from projections.rooms.names import spelling
 from tests.unit.lists.files import open_document, workbook
@@ -31,11 +31,11 @@ def text(rows: list[list[str]], separator: str = ",") -> str:
     return "".join(f"{separator.join(row)}\r\n" for row in rows)
 
 
-def read(rows: str, **options: Any) -> RoomList:
+def read(rows: str, **options: Any) -> RoomImport:
     return read_rooms(rows.encode(), **options)
 
 
-def codes(found: RoomList) -> tuple[list[str], list[str]]:
+def codes(found: RoomImport) -> tuple[list[str], list[str]]:
     return [one.code for one in found.notes], [one.code for one in found.problems]
 
 
@@ -59,7 +59,7 @@ def test_separator_and_encoding_are_recognised(separator: str, encoding: str) ->
 def test_a_code_page_that_is_not_western_is_a_problem(names: str, code_page: str) -> None:
     rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
     message = r"^line 2: the encoding is neither UTF-8 nor .*: save the file as XLSX or as CSV UTF-8"
-    with pytest.raises(ListInvalid, match=message):
+    with pytest.raises(InvalidImportFile, match=message):
         read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode(code_page))
 
 
@@ -101,7 +101,7 @@ def test_headers_of_seven_languages_are_known(header: str) -> None:
     ids=["Polish", "Turkish", "Greek", "Chinese", "Dutch", "Lithuanian"],
 )  # fmt: skip
 def test_an_unknown_header_is_no_room(header: str, rooms: str, columns: str, names: str) -> None:
-    with pytest.raises(ListInvalid, match="is not a recognized header") as invalid:
+    with pytest.raises(InvalidImportFile, match="is not a recognized header") as invalid:
         read(f"{header}\n{rooms}\n")
     assert invalid.value.columns == columns
     found = read(f"{header}\n{rooms}\n", columns=columns)
@@ -112,7 +112,7 @@ def test_an_unknown_header_is_no_room(header: str, rooms: str, columns: str, nam
 
 
 def test_columns_are_proposed_for_a_list_without_a_header() -> None:
-    with pytest.raises(ListInvalid) as invalid:
+    with pytest.raises(InvalidImportFile) as invalid:
         read("A,01402,Cocina,14,1\nA,01403,Sala de cómputo,N/A,1\nA,01404,Cocina,24,1\nB,01405,Cocina,24,1\n")
     assert invalid.value.columns == "building,room,type,seats,-"
 
@@ -173,7 +173,7 @@ def test_sheets_that_are_named_are_read_together() -> None:
         "Inicio": "sheet Inicio: line 1 is not a recognized header: Contenido",
         "Este": "no sheet named 'Este'; available sheets: Inicio, Norte, Sur",
     }.items():
-        with pytest.raises(ListInvalid) as invalid:
+        with pytest.raises(InvalidImportFile) as invalid:
             read_rooms(file, sheets=["Norte", names])
         assert str(invalid.value) == sentence
 
@@ -245,7 +245,7 @@ def test_a_name_that_no_spreadsheet_writes_for_a_date_is_a_room(name: str) -> No
     ids=["damaged", "no header", "no column", "no rows", "empty sheet", "no table", "XML", "empty", "long"],
 )
 def test_what_is_no_list_of_rooms_is_told_in_a_sentence(data: bytes, sentence: str) -> None:
-    with pytest.raises(ListInvalid) as invalid:
+    with pytest.raises(InvalidImportFile) as invalid:
         read_rooms(data)
     assert sentence in str(invalid.value)
 
@@ -253,7 +253,7 @@ def test_what_is_no_list_of_rooms_is_told_in_a_sentence(data: bytes, sentence: s
 def test_a_sheet_with_a_far_cell_is_told_in_a_sentence() -> None:
     """A test of its own, because the file takes a second to make."""
     data = workbook([["a"]], change=lambda _, sheet: sheet.write(1_048_575, 16_383, "b"))
-    with pytest.raises(ListInvalid, match="cannot be read"):
+    with pytest.raises(InvalidImportFile, match="cannot be read"):
         read_rooms(data)
 
 

@@ -7,19 +7,19 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.remarks import ListInvalid
-from nodes.rooms.lists.wishes import WishList, read_wishes
+from nodes.rooms.lists.remarks import InvalidImportFile
+from nodes.rooms.lists.wishes import RequestImport, read_wishes
 from projections.rooms.fit import ANY
 from projections.rooms.hours import hour_texts
 from projections.rooms.weeks import week_texts
 from tests.unit.lists.files import workbook
 
 
-def read(text: str, **options: Any) -> WishList:
+def read(text: str, **options: Any) -> RequestImport:
     return read_wishes(text.encode(), "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
 
 
-def sections(found: WishList) -> list[tuple[str, str, str]]:
+def sections(found: RequestImport) -> list[tuple[str, str, str]]:
     """Program, group and hours of each request."""
     fits = [(wish.program, wish.fit or ANY) for wish in found.wishes]
     return [(program, fit.group, ", ".join(hour_texts(fit.hours))) for program, fit in fits]
@@ -103,7 +103,7 @@ def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
     ],
 )
 def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells: str, columns: str) -> None:
-    with pytest.raises(ListInvalid, match="column Franja contains times") as invalid:
+    with pytest.raises(InvalidImportFile, match="column Franja contains times") as invalid:
         read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n")
     assert invalid.value.columns == f"program,seats,{columns}"
     assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").wishes[0].classrooms == 1
@@ -112,7 +112,7 @@ def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells:
 def test_a_list_without_a_header_is_told_how_its_columns_could_be_named() -> None:
     rows = "Física;35;Lu;8:00;10:00\nArte;45;Ma;9:00;11:00\n", "Física;Lu 8-10\nArte;Ma 9-11\n"
     for text, columns in zip(rows, ("program,seats,days,from,until", "program,hours"), strict=True):
-        with pytest.raises(ListInvalid) as invalid:
+        with pytest.raises(InvalidImportFile) as invalid:
             read(text)
         assert invalid.value.columns == columns
         assert len(read(text, columns=columns).wishes) == 2
@@ -131,7 +131,7 @@ def test_hours_of_which_a_spreadsheet_made_a_date_are_named() -> None:
     ]
 
 
-def in_weeks(found: WishList) -> list[tuple[str, str]]:
+def in_weeks(found: RequestImport) -> list[tuple[str, str]]:
     """Hours and weeks of each request."""
     fits = [wish.fit or ANY for wish in found.wishes]
     return [(", ".join(hour_texts(fit.hours)), ", ".join(week_texts(fit.weeks))) for fit in fits]

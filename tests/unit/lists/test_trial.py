@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 from uuid import UUID, uuid5
 
-from nodes.rooms.lists.former import Wish
-from nodes.rooms.lists.trial import Rehearsal, Trial
+from nodes.rooms.lists.former import ImportedRequest
+from nodes.rooms.lists.trial import ImportPreview, PreviewRow
 from ops.rooms.send_wishes import outcome_of
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
@@ -19,14 +19,14 @@ IDS = [f"{number:08}-0000-5000-8000-000000000000" for number in range(4)]
 FACULTIES = {1: "Ingeniería", 2: "Artes"}
 
 
-def rehearse(driver: Driver, *wishes: Wish, **options: Any) -> list[Trial]:
+def rehearse(driver: Driver, *wishes: ImportedRequest, **options: Any) -> list[PreviewRow]:
     """On a copy: the driver's machine stays as it is."""
     *_, machine = replays(driver.machine, driver.batches)
-    rehearsal = Rehearsal(machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
+    rehearsal = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
     return list(rehearsal.trials(wishes, "2025-2", **options))
 
 
-def ask(driver: Driver, wish: Wish) -> None:
+def ask(driver: Driver, wish: ImportedRequest) -> None:
     """As its faculty would."""
     driver.do(Reserve(wish.transaction_id, 1, "Ingeniería", 1, wish.program, "2025-2", 1, 0, fit=wish.fit))
     driver.do(Answer(wish.transaction_id, 1, accept=True))
@@ -37,8 +37,8 @@ def test_rows_are_decided_one_after_the_other_as_the_servers_would() -> None:
     driver.begin_epoch()
     driver.allocate("t1", 370, 0)
     wishes = [
-        Wish(2, IDS[0], 1, "Sistemas", 4, 1), Wish(3, IDS[1], 2, "Piano", 7, 0),
-        Wish(4, IDS[2], 1, "SISTEMAS", 6, 0), Wish(5, IDS[3], 1, "Sistemas", 1, 0),
+        ImportedRequest(2, IDS[0], 1, "Sistemas", 4, 1), ImportedRequest(3, IDS[1], 2, "Piano", 7, 0),
+        ImportedRequest(4, IDS[2], 1, "SISTEMAS", 6, 0), ImportedRequest(5, IDS[3], 1, "Sistemas", 1, 0),
     ]  # fmt: skip
     trials = rehearse(driver, *wishes)
     assert [trial.result.status for trial in trials] == [ACCEPTED, DENIED, ACCEPTED, DENIED]
@@ -55,7 +55,7 @@ def test_a_wish_that_was_sent_keeps_its_result_unless_it_is_asked_anew() -> None
     driver.reserve(IDS[0], 2, 0)
     driver.do(Release("t1", 1, "operator:ana", "moved"))
     driver.allocate(IDS[1], 3, 0)
-    wishes = Wish(2, IDS[0], 1, "Sistemas", 2, 0), Wish(3, IDS[1], 1, "Sistemas", 3, 0)
+    wishes = ImportedRequest(2, IDS[0], 1, "Sistemas", 2, 0), ImportedRequest(3, IDS[1], 1, "Sistemas", 3, 0)
     kept = rehearse(driver, *wishes)
     assert [(one.result.status, one.is_known, one.had) for one in kept] == [(DENIED, True, 3), (ACCEPTED, True, 0)]
     anew = rehearse(driver, *wishes, again=True)
@@ -68,14 +68,14 @@ def test_a_wish_that_was_sent_shows_the_room_that_it_has_since_a_correction() ->
     driver.begin_epoch()
     [room] = driver.allocate(IDS[0], 1, 0, program="Sistemas").classrooms
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, IDS[0], room, "B02-C03"),)))
-    [trial] = rehearse(driver, Wish(2, IDS[0], 1, "Sistemas", 1, 0))
+    [trial] = rehearse(driver, ImportedRequest(2, IDS[0], 1, "Sistemas", 1, 0))
     assert (trial.is_known, outcome_of(trial.result)) == (True, "B02-C03")
 
 
-def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> Wish:
+def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> ImportedRequest:
     """Its id follows from what it asks for, as that of a row does."""
     transaction_id = str(uuid5(UUID(IDS[0]), f"{hours} {wishes} {group}"))
-    return Wish(line, transaction_id, 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group))
+    return ImportedRequest(line, transaction_id, 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group))
 
 
 def test_a_changed_row_replaces_what_its_group_had_or_adds_to_it() -> None:

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.former import Wish
-from nodes.rooms.lists.remarks import ListInvalid
-from nodes.rooms.lists.wishes import WishList, read_wishes
+from nodes.rooms.lists.former import ImportedRequest
+from nodes.rooms.lists.remarks import InvalidImportFile
+from nodes.rooms.lists.wishes import RequestImport, read_wishes
 from projections.rooms.fit import Requirements
 from tests.unit.lists.files import workbook
 
@@ -17,11 +17,11 @@ FACULTIES = {1: "Ingeniería", 2: "Artes"}
 HEADER = "Facultad;Código;Asignatura;Nº de aulas;Laboratorios;Estudiantes;Requiere;Prefiere"
 
 
-def read(text: str, term: str = "2026-1", **options: Any) -> WishList:
+def read(text: str, term: str = "2026-1", **options: Any) -> RequestImport:
     return read_wishes(text.encode(), term, FACULTIES, **options)
 
 
-def asked(wish: Wish) -> tuple[object, ...]:
+def asked(wish: ImportedRequest) -> tuple[object, ...]:
     return wish[2:]
 
 
@@ -41,7 +41,7 @@ def test_headers_of_other_languages_are_known_or_passed_over() -> None:
     for header in ("Filière;Nombre de salles;Effectif", "Corso di studi;Numero di aule;Studenti"):
         assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).wishes[0]) == (1, "Física", 2, 0, Requirements(45))
     rows = "Bölüm;Fakülte;Öğrenci\nFizik;Artes;30\nKimya;Artes;45\n"
-    with pytest.raises(ListInvalid) as invalid:
+    with pytest.raises(InvalidImportFile) as invalid:
         read(rows)
     assert invalid.value.columns == "program,faculty,seats"
     for columns in ("program,faculty,seats", "program,faculty", "program"):
@@ -51,7 +51,7 @@ def test_headers_of_other_languages_are_known_or_passed_over() -> None:
 
 def test_columns_can_be_named() -> None:
     sections = "ID SECCION,CODIGO SECCION,SECCION,ID CURSO,DEMANDA\n1,CIT1000_CA01,1,1,45\n"
-    with pytest.raises(ListInvalid, match="no column for programs: found ID SECCION, CODIGO SECCION"):
+    with pytest.raises(InvalidImportFile, match="no column for programs: found ID SECCION, CODIGO SECCION"):
         read(sections, faculty_id=1)
     found = read(sections, faculty_id=1, columns="-,program,mac,-,seats")
     assert asked(found.wishes[0]) == (1, "CIT1000_CA01", 1, 0, Requirements(45, ("mac",)))
@@ -66,7 +66,7 @@ def test_problems_are_named_with_their_line() -> None:
         "line 6: classrooms must be a number from 0 to 1000, not '1001'",
     ]
     assert [(note.code, note.lines) for note in found.notes] == [("no_rooms", (4,)), ("no_program", (5,))]
-    with pytest.raises(ListInvalid, match="no column for faculties"):
+    with pytest.raises(InvalidImportFile, match="no column for faculties"):
         read("Programa;Aulas\nFísica;1\n")
 
 

@@ -14,8 +14,8 @@ from nodes.rooms.roles import ROLES
 from nodes.rooms.wire.schema import Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.curve import Curve
-from nodes.transport.door import Door
+from nodes.transport.curve import CurveSecurity
+from nodes.transport.door import Listener
 from nodes.transport.encoding import Encoding
 
 
@@ -25,10 +25,10 @@ class GuardedDoor:
 
     def __init__(self, keys: Path, own: Principal, name: str, answers: Sequence[Res]) -> None:
         self.loop, self._context = Loop(), sockets.context()
-        self._authenticator = Authenticator(Curve(keys, own, ()), self.loop, self._context, ROLES)
+        self._authenticator = Authenticator(CurveSecurity(keys, own, ()), self.loop, self._context, ROLES)
         router = sockets.request_router(self._context, "tcp://127.0.0.1:*", self._authenticator.security, name)
         self.endpoint = sockets.bound_endpoint(router)
-        self._door = Door(name, router, self._authenticator, self.loop, self._context, self._on_asked)
+        self._door = Listener(name, router, self._authenticator, self.loop, self._context, self._on_asked)
         self._answers = [wire.encode(answer, Encoding.MSGPACK) for answer in answers]
         self.asked = 0
         self._thread = Thread(target=self.loop.run, args=(self,))

@@ -7,7 +7,7 @@ from collections import Counter, deque
 import pytest
 
 from es.replication.instant import ClockReading
-from nodes.config.cluster import Limits
+from nodes.config.cluster import RateLimits
 from nodes.transport import admission
 from nodes.transport.admission import (
     ACTIVE_US,
@@ -16,8 +16,8 @@ from nodes.transport.admission import (
     QUEUE_BYTES_MAX,
     QUEUE_MESSAGES_MAX,
     REFUSALS_MAX,
-    CarriedOut,
-    SenderQueues,
+    FairQueue,
+    ProcessingProgress,
 )
 from nodes.transport.payload import SMALL_BYTES
 from nodes.transport.token_bucket import TokenBucket
@@ -38,9 +38,9 @@ class Message:
 class Turns:
     """Carries out what has its turn. Its requests stay under way unless they are answered at once."""
 
-    def __init__(self, limits: Limits | None = None, *, is_answered: bool = True) -> None:
-        self.queues: SenderQueues[Message] = SenderQueues(
-            limits or Limits(), self._carry_out, self._is_void,
+    def __init__(self, limits: RateLimits | None = None, *, is_answered: bool = True) -> None:
+        self.queues: FairQueue[Message] = FairQueue(
+            limits or RateLimits(), self._carry_out, self._is_void,
             turn_max=TURN_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_MAX,
         )  # fmt: skip
         self.is_answered = is_answered
@@ -64,9 +64,9 @@ class Turns:
     def _is_void(self, message: Message, now: ClockReading) -> bool:
         return message.sender == self.revoked
 
-    def _carry_out(self, message: Message, requests_max: int, now: ClockReading) -> CarriedOut:
+    def _carry_out(self, message: Message, requests_max: int, now: ClockReading) -> ProcessingProgress:
         if message.sender == self.stuck:
-            return CarriedOut(0, is_finished=False)
+            return ProcessingProgress(0, is_finished=False)
         done = min(requests_max, message.left)
         message.left -= done
         self.order += [message.sender] * done
@@ -74,7 +74,7 @@ class Turns:
             self.queues.begin(message.sender)
             if self.is_answered:
                 self.queues.end(message.sender)
-        return CarriedOut(done, is_finished=not message.left)
+        return ProcessingProgress(done, is_finished=not message.left)
 
 
 def test_a_turn_is_shared_equally_among_those_who_wait() -> None:
@@ -195,7 +195,7 @@ def test_what_was_prepared_elsewhere_comes_first() -> None:
 
 
 def test_a_rate_lets_a_burst_in_and_then_so_many_a_second() -> None:
-    turns = Turns(Limits(requests_per_s=100, burst_requests=30))
+    turns = Turns(RateLimits(requests_per_s=100, burst_requests=30))
     turns.come("a", 1_000)
     turns.come("b")
     assert turns.turn() == {"a": 30, "b": 1}
@@ -207,7 +207,7 @@ def test_a_rate_lets_a_burst_in_and_then_so_many_a_second() -> None:
 
 
 def test_a_sender_has_so_many_under_way_until_they_are_answered() -> None:
-    turns = Turns(Limits(in_flight_max=7), is_answered=False)
+    turns = Turns(RateLimits(in_flight_max=7), is_answered=False)
     turns.come("a", 100)
     turns.come("b", 100)
     assert turns.turn() == {"a": 7, "b": 7}
@@ -227,7 +227,7 @@ def test_a_turn_has_no_more_requests_than_there_is_room_for() -> None:
 
 def test_an_idle_sender_is_forgotten_for_a_new_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(admission, "SENDERS_MAX", 3)
-    turns = Turns(Limits(requests_per_s=1, burst_requests=1))
+    turns = Turns(RateLimits(requests_per_s=1, burst_requests=1))
     turns.come("waits", 2)
     for sender in "abc":
         turns.come(sender)

@@ -13,7 +13,7 @@ import zmq
 
 from es.replication.instant import ClockReading
 from nodes.process.loop import Loop
-from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, Process
+from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, WorkerSlot
 from nodes.rooms.server.jobs import DECODED, READY, pack, unpack
 from nodes.transport import sockets
 from nodes.transport.payload import SMALL_BYTES
@@ -63,7 +63,7 @@ class Pool:
         busy = next(iter(self.broker._busy.values()))
         child = subprocess.Popen(["true"])
         busy.pid, pidfd = child.pid, os.pidfd_open(child.pid)
-        self.loop.register(pidfd, partial(self.broker._on_death, Process(0, child, pidfd)))
+        self.loop.register(pidfd, partial(self.broker._on_death, WorkerSlot(0, child, pidfd)))
         before = self.broker.ignored["worker died"]
         while self.broker.ignored["worker died"] == before:
             self.loop.turn(self)

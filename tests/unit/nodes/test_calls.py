@@ -17,8 +17,8 @@ from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.calls import Calls
-from nodes.transport.curve import Curve
+from nodes.transport.calls import Reconnector
+from nodes.transport.curve import CurveSecurity
 from nodes.transport.roles import NODES_ALONE
 from ops.lab.drills.tcp_relay import Relay, Way
 
@@ -39,13 +39,15 @@ class Caller:
         self.loop, self.context = Loop(), sockets.context()
         stack.callback(self.context.term)
         stack.callback(self.loop.close)
-        self.calls = Calls(self.loop, self.context)
+        self.calls = Reconnector(self.loop, self.context)
         self.heard: list[list[bytes]] = []
         self.again = 0
 
     def call(self, port: int) -> None:
         """Subscribe to whoever is there."""
-        sub = sockets.beacon_sub(self.context, f"tcp://127.0.0.1:{port}", SERVER, Curve(self._keys, OTHER, NAMES))
+        sub = sockets.beacon_sub(
+            self.context, f"tcp://127.0.0.1:{port}", SERVER, CurveSecurity(self._keys, OTHER, NAMES)
+        )
         self._stack.callback(sub.close)
         self.loop.register(sub, lambda now: self.heard.append(sub.recv_multipart()))
         self.calls.keep(sub)
@@ -53,7 +55,7 @@ class Caller:
 
     def serve(self, port: int | None = None) -> sockets.Socket:
         """The server's beacons, and somebody who lets the caller in."""
-        context, security = sockets.context(), Curve(self._keys, SERVER, NAMES)
+        context, security = sockets.context(), CurveSecurity(self._keys, SERVER, NAMES)
         self._stack.callback(context.term)
         self._stack.callback(Authenticator(security, self.loop, context, NODES_ALONE).close)
         pub = sockets.beacon_pub(context, f"tcp://127.0.0.1:{port or '*'}", security)

@@ -11,7 +11,7 @@ import pytest
 from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.checkpoints.files import (
     HEADS_BYTES_MAX,
-    Records,
+    CheckpointFileContents,
     append,
     create,
     cut,
@@ -35,11 +35,11 @@ def test_records_are_read_back_in_their_order(keys: Path, tmp_path: Path) -> Non
     path = tmp_path / "checkpoints"
     assert read(path, HEADS_BYTES_MAX) is None
     create(path)
-    assert read(path, HEADS_BYTES_MAX) == Records((), None)
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents((), None)
     some = [signed(keys, "a", seq) for seq in (1, 5, 9)]
     append(path, record(some[0]), durable=False)
     append(path, record(some[1]) + record(some[2]), durable=True)
-    assert read(path, HEADS_BYTES_MAX) == Records(tuple(some), None)
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents(tuple(some), None)
 
 
 @pytest.mark.parametrize("tail", [b"\0", b"\0\0", b"\0\7short", bytes(500), b"\xff" * 300, b"\0\5abcde"])
@@ -48,10 +48,10 @@ def test_what_follows_the_sound_part_is_told_and_can_be_cut_off(keys: Path, tmp_
     one, two = signed(keys, "a", 1), signed(keys, "a", 2)
     sound = record(one)
     append(path, sound + tail + record(two), durable=False)
-    assert read(path, HEADS_BYTES_MAX) == Records((one,), len(sound))
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents((one,), len(sound))
     cut(path, len(sound))
     append(path, record(two), durable=False)
-    assert read(path, HEADS_BYTES_MAX) == Records((one, two), None)
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents((one, two), None)
 
 
 def test_no_more_is_read_than_the_bound(keys: Path, tmp_path: Path) -> None:
@@ -74,14 +74,14 @@ def test_an_append_that_fails_half_way_leaves_nothing(
     monkeypatch.setattr(checkpoint_files, "_write", half)
     with pytest.raises(OSError, match="No space"):
         append(path, record(one), durable=False)
-    assert read(path, HEADS_BYTES_MAX) == Records((one,), None)
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents((one,), None)
 
 
 def test_a_replaced_file_holds_the_new_records_alone(keys: Path, tmp_path: Path) -> None:
     path = head_path(tmp_path, "a")
     replace(path, [signed(keys, "a", 1)], durable=False)
     replace(path, [signed(keys, "a", 2)], durable=True)
-    assert read(path, HEADS_BYTES_MAX) == Records((signed(keys, "a", 2),), None)
+    assert read(path, HEADS_BYTES_MAX) == CheckpointFileContents((signed(keys, "a", 2),), None)
     assert [file.name for file in path.parent.iterdir()] == ["a"]
 
 
@@ -93,9 +93,9 @@ def test_the_writer_has_stored_everything_once_it_is_closed(keys: Path, tmp_path
         writer.keep("a", [one])
     writer.keep("b", [signed(keys, "b", 3)])
     writer.close()
-    assert read(tmp_path / "checkpoints", HEADS_BYTES_MAX) == Records(tuple(some), None)
-    assert read(head_path(tmp_path, "a"), HEADS_BYTES_MAX) == Records((some[-1],), None)
-    assert read(head_path(tmp_path, "b"), HEADS_BYTES_MAX) == Records((signed(keys, "b", 3),), None)
+    assert read(tmp_path / "checkpoints", HEADS_BYTES_MAX) == CheckpointFileContents(tuple(some), None)
+    assert read(head_path(tmp_path, "a"), HEADS_BYTES_MAX) == CheckpointFileContents((some[-1],), None)
+    assert read(head_path(tmp_path, "b"), HEADS_BYTES_MAX) == CheckpointFileContents((signed(keys, "b", 3),), None)
     assert writer.failures == 0
 
 

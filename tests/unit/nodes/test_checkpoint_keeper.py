@@ -25,7 +25,7 @@ from nodes.replication.checkpoints.keeper import (
     STRANGER,
     TWO_HISTORIES,
     UNSIGNED,
-    CheckpointKeeper,
+    PeerCheckpointStore,
 )
 from tests.unit.nodes.signers import CLUSTER, give_keys, signed
 
@@ -43,29 +43,29 @@ def keys(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def keeper(keys: Path, tmp_path: Path) -> CheckpointKeeper:
+def keeper(keys: Path, tmp_path: Path) -> PeerCheckpointStore:
     def store(node: str, some: Iterable[SignedCheckpoint]) -> None:
         replace(head_path(tmp_path, node), some, durable=False)
 
-    return CheckpointKeeper(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), store, is_plausible)
+    return PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), store, is_plausible)
 
 
-def test_the_newest_is_kept_also_through_a_restart(keeper: CheckpointKeeper, keys: Path, tmp_path: Path) -> None:
+def test_the_newest_is_kept_also_through_a_restart(keeper: PeerCheckpointStore, keys: Path, tmp_path: Path) -> None:
     for seq in (3, 9):
         assert keeper.take(signed(keys, "a", seq)) is None
     assert keeper.kept("a") == (signed(keys, "a", 9),)
-    again = CheckpointKeeper(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), lambda node, some: None, is_plausible)
+    again = PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), lambda node, some: None, is_plausible)
     assert (again.kept("a"), again.kept("b")) == ((signed(keys, "a", 9),), ())
 
 
-def test_who_says_an_older_one_is_given_the_newer(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_who_says_an_older_one_is_given_the_newer(keeper: PeerCheckpointStore, keys: Path) -> None:
     keeper.take(signed(keys, "a", 9))
     assert keeper.take(signed(keys, "a", 3)) == signed(keys, "a", 9)
     assert keeper.take(signed(keys, "a", 9)) is None
     assert keeper.kept("a") == (signed(keys, "a", 9),)
 
 
-def test_what_its_node_has_not_signed_is_not_kept(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_what_its_node_has_not_signed_is_not_kept(keeper: PeerCheckpointStore, keys: Path) -> None:
     keeper.take(signed(keys, "a", 3))
     of_b = signed(keys, "b", 9)
     forged = of_b._replace(checkpoint=of_b.checkpoint._replace(node="a"))
@@ -76,14 +76,14 @@ def test_what_its_node_has_not_signed_is_not_kept(keeper: CheckpointKeeper, keys
     assert (keeper.kept("b"), keeper.kept("stranger")) == ((), ())
 
 
-def test_the_first_of_two_histories_stays(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_the_first_of_two_histories_stays(keeper: PeerCheckpointStore, keys: Path) -> None:
     keeper.take(signed(keys, "a", 9))
     keeper.take(signed(keys, "a", 9, history=1))
     assert keeper.kept("a") == (signed(keys, "a", 9),)
     assert keeper.ignored[TWO_HISTORIES] == 1
 
 
-def test_incarnations_are_kept_side_by_side_and_bounded(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_incarnations_are_kept_side_by_side_and_bounded(keeper: PeerCheckpointStore, keys: Path) -> None:
     reach = (50, 10, 40, 20, 30)
     assert len(reach) == INCARNATIONS_MAX + 1
     for number, seq in enumerate(reach):
@@ -95,7 +95,7 @@ def test_what_lies_there_unsigned_does_not_stand_in_the_way(keys: Path, tmp_path
     huge = signed(keys, "a", 3)
     huge = huge._replace(checkpoint=huge.checkpoint._replace(seq=1 << 40))
     replace(head_path(tmp_path, "a"), [huge, signed(keys, "b", 4)], durable=False)
-    keeper = CheckpointKeeper(tmp_path, CLUSTER, ["a"], SigningKeys(keys), lambda node, some: None, is_plausible)
+    keeper = PeerCheckpointStore(tmp_path, CLUSTER, ["a"], SigningKeys(keys), lambda node, some: None, is_plausible)
     assert keeper.kept("a") == ()
     keeper.take(signed(keys, "a", 5))
     assert keeper.kept("a") == (signed(keys, "a", 5),)
@@ -107,13 +107,13 @@ def signing(keys: Path) -> SigningKeys:
 
 
 @pytest.fixture
-def following(signing: SigningKeys, tmp_path: Path) -> CheckpointKeeper:
+def following(signing: SigningKeys, tmp_path: Path) -> PeerCheckpointStore:
     """A keeper whose keys the test reads again."""
-    return CheckpointKeeper(tmp_path, CLUSTER, ["a", "b"], signing, lambda node, some: None, is_plausible)
+    return PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], signing, lambda node, some: None, is_plausible)
 
 
 def test_what_a_revoked_key_has_signed_counts_no_more_and_stands_in_nobodys_way(
-    following: CheckpointKeeper, signing: SigningKeys, keys: Path
+    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
 ) -> None:
     stolen = signed(keys, "a", REACHABLE_SEQ)
     following.take(stolen)
@@ -127,7 +127,7 @@ def test_what_a_revoked_key_has_signed_counts_no_more_and_stands_in_nobodys_way(
 
 
 def test_what_is_kept_counts_again_when_its_key_is_let_in_again(
-    following: CheckpointKeeper, signing: SigningKeys, keys: Path
+    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
 ) -> None:
     """A list that was empty for a moment gives no proof away."""
     one = signed(keys, "a", 9)
@@ -142,7 +142,7 @@ def test_what_is_kept_counts_again_when_its_key_is_let_in_again(
 
 
 def test_room_is_made_by_what_counts_no_more(
-    following: CheckpointKeeper, signing: SigningKeys, keys: Path
+    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
 ) -> None:
     following.take(signed(keys, "a", REACHABLE_SEQ, incarnation="stolen"))
     rotate_keys(keys, server("a"), keep_old=False)
@@ -153,13 +153,13 @@ def test_room_is_made_by_what_counts_no_more(
     assert following.kept("a") == own
 
 
-def test_what_cannot_be_is_not_kept(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_what_cannot_be_is_not_kept(keeper: PeerCheckpointStore, keys: Path) -> None:
     keeper.take(signed(keys, "a", 3))
     keeper.take(signed(keys, "a", REACHABLE_SEQ + 1))
     assert (keeper.kept("a"), keeper.ignored[IMPLAUSIBLE]) == ((signed(keys, "a", 3),), 1)
 
 
-def test_messages_are_read_as_checkpoints_of_this_cluster_or_counted(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_messages_are_read_as_checkpoints_of_this_cluster_or_counted(keeper: PeerCheckpointStore, keys: Path) -> None:
     one = signed(keys, "a", 3)
     other = one._replace(checkpoint=one.checkpoint._replace(cluster_id="another"))
     assert keeper.read(encode(one), 0) == one
@@ -168,7 +168,7 @@ def test_messages_are_read_as_checkpoints_of_this_cluster_or_counted(keeper: Che
     assert (keeper.ignored[ANOTHER_CLUSTER], keeper.ignored[MALFORMED]) == (1, 1)
 
 
-def test_a_flood_is_looked_at_within_bounds(keeper: CheckpointKeeper, keys: Path) -> None:
+def test_a_flood_is_looked_at_within_bounds(keeper: PeerCheckpointStore, keys: Path) -> None:
     encoded = encode(signed(keys, "a", 3))
     read = [keeper.read(encoded, CHECKS_US) is not None for _ in range(CHECKS_MAX + 5)]
     assert read.count(True) == CHECKS_MAX

@@ -3,7 +3,13 @@
 from __future__ import annotations
 
 from es.log.base import EMPTY, LogHead
-from nodes.replication.checkpoints.schedule import DELAY_US, INTERVAL_US, SPACING_EVENTS, CheckpointSchedule, Due
+from nodes.replication.checkpoints.schedule import (
+    DELAY_US,
+    INTERVAL_US,
+    SPACING_EVENTS,
+    CheckpointSchedule,
+    DueCheckpoint,
+)
 
 DURABLE = 1 << 40
 
@@ -22,16 +28,16 @@ def test_the_first_commit_of_an_epoch_is_signed_at_once_and_lasts() -> None:
     assert schedule.due_us(DURABLE) is None
     schedule.committed(head(1), 7)
     assert schedule.due_us(DURABLE) == 7
-    assert schedule.due(DURABLE, 7) == Due(head(1), lasting=True)
+    assert schedule.due(DURABLE, 7) == DueCheckpoint(head(1), lasting=True)
     assert schedule.due(DURABLE, 8) is None
     schedule.committed(head(2, epoch=2), 9 * INTERVAL_US)
-    assert schedule.due(DURABLE, 9 * INTERVAL_US) == Due(head(2, epoch=2), lasting=True)
+    assert schedule.due(DURABLE, 9 * INTERVAL_US) == DueCheckpoint(head(2, epoch=2), lasting=True)
 
 
 def test_a_batch_that_passes_a_multiple_is_signed_at_once_and_lasts() -> None:
     schedule = signed_up_to(SPACING_EVENTS - 1)
     schedule.committed(head(SPACING_EVENTS + 3), 5)
-    assert schedule.due(DURABLE, 5) == Due(head(SPACING_EVENTS + 3), lasting=True)
+    assert schedule.due(DURABLE, 5) == DueCheckpoint(head(SPACING_EVENTS + 3), lasting=True)
 
 
 def test_anything_else_is_signed_after_a_delay_that_later_commits_do_not_renew() -> None:
@@ -39,7 +45,7 @@ def test_anything_else_is_signed_after_a_delay_that_later_commits_do_not_renew()
     schedule.committed(head(11), 5)
     schedule.committed(head(12), 5 + DELAY_US // 2)
     assert schedule.due(DURABLE, 4 + DELAY_US) is None
-    assert schedule.due(DURABLE, 5 + DELAY_US) == Due(head(12), lasting=False)
+    assert schedule.due(DURABLE, 5 + DELAY_US) == DueCheckpoint(head(12), lasting=False)
 
 
 def test_under_load_the_newest_is_signed_once_an_interval() -> None:
@@ -57,7 +63,7 @@ def test_what_is_not_durable_here_is_neither_signed_nor_waited_for() -> None:
     schedule = CheckpointSchedule()
     schedule.committed(head(5), 0)
     assert (schedule.due_us(4), schedule.due(4, DELAY_US), schedule.due(4, DELAY_US, last=True)) == (None, None, None)
-    assert schedule.due(5, DELAY_US) == Due(head(5), lasting=True)
+    assert schedule.due(5, DELAY_US) == DueCheckpoint(head(5), lasting=True)
 
 
 def test_what_is_fed_again_after_a_restart_is_not_signed_again() -> None:
@@ -70,7 +76,7 @@ def test_what_is_fed_again_after_a_restart_is_not_signed_again() -> None:
 def test_a_clean_stop_waits_for_nothing() -> None:
     schedule = signed_up_to(10)
     schedule.committed(head(11), 0)
-    assert schedule.due(DURABLE, 0, last=True) == Due(head(11), lasting=False)
+    assert schedule.due(DURABLE, 0, last=True) == DueCheckpoint(head(11), lasting=False)
     assert schedule.due(DURABLE, 0, last=True) is None
     assert CheckpointSchedule(EMPTY, EMPTY).due(DURABLE, 0, last=True) is None
 
@@ -79,7 +85,7 @@ def test_with_another_key_everything_is_signed_anew_what_waits_included() -> Non
     schedule = signed_up_to(10)
     schedule.committed(head(11), 0)
     schedule.begin_again(3)
-    assert schedule.due(DURABLE, 3) == Due(head(11), lasting=True)
+    assert schedule.due(DURABLE, 3) == DueCheckpoint(head(11), lasting=True)
     untouched = CheckpointSchedule()
     untouched.begin_again(3)
     assert untouched.due_us(DURABLE) is None

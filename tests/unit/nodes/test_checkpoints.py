@@ -23,7 +23,7 @@ from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path, read
-from nodes.replication.checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, Checkpoints
+from nodes.replication.checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, CheckpointIssuer
 from nodes.replication.checkpoints.keeper import FLOOD, IMPLAUSIBLE, UNSIGNED
 from nodes.replication.checkpoints.witness import WitnessCheckpoints
 from tests.contract.chains import chain
@@ -53,7 +53,7 @@ class Node:
 
     def start(self) -> None:
         keys = SigningKeys(self.config.keys, self.name)
-        self.checkpoints = Checkpoints(self.config, self.config.server(self.name), self.log, keys)
+        self.checkpoints = CheckpointIssuer(self.config, self.config.server(self.name), self.log, keys)
 
     def commit(self, batches: Sequence[Batch]) -> list[SendMessage]:
         """What it says once these are committed and all that is due for them is done."""

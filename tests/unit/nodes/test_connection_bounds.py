@@ -11,9 +11,9 @@ from nodes.transport import roles
 from nodes.transport.connection_bounds import (
     NEW_US,
     OWN_DESCRIPTORS,
-    ConnectionBounds,
+    ConnectionLimiter,
     ConnectionLimits,
-    Excess,
+    ExcessConnection,
     TooFewDescriptors,
     limits_within,
     wanted_limits,
@@ -24,47 +24,47 @@ KEYS = "abc"
 
 
 def test_of_too_many_strangers_the_oldest_goes() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(8, 2))
+    bounds = ConnectionLimiter(ConnectionLimits(8, 2))
     assert not bounds.accepted(1, 0) and not bounds.accepted(2, 1)
-    assert bounds.accepted(3, 2) == [Excess(1, None)]
+    assert bounds.accepted(3, 2) == [ExcessConnection(1, None)]
     assert not bounds.heard(2, "a")
     assert not bounds.accepted(4, 3), "who has spoken is no stranger"
 
 
 def test_who_outlives_a_handshake_is_no_stranger() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(8, 1))
+    bounds = ConnectionLimiter(ConnectionLimits(8, 1))
     bounds.accepted(1, 0)
     assert not bounds.accepted(2, NEW_US)
-    assert bounds.accepted(3, NEW_US) == [Excess(2, None)]
+    assert bounds.accepted(3, NEW_US) == [ExcessConnection(2, None)]
 
 
 def test_of_too_many_peers_the_newest_of_whoever_has_most_goes() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(4, 8))
+    bounds = ConnectionLimiter(ConnectionLimits(4, 8))
     for fd, owner in enumerate("abaa"):
         assert not bounds.heard(fd, owner)
-    assert bounds.heard(4, "b") == [Excess(3, "a")]
-    assert bounds.heard(5, "c") in ([Excess(2, "a")], [Excess(4, "b")])
+    assert bounds.heard(4, "b") == [ExcessConnection(3, "a")]
+    assert bounds.heard(5, "c") in ([ExcessConnection(2, "a")], [ExcessConnection(4, "b")])
     assert bounds.owner_of(0) == "a"
 
 
 def test_those_who_never_speak_share_one_portion() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(2, 8))
+    bounds = ConnectionLimiter(ConnectionLimits(2, 8))
     for fd in range(3):
         bounds.accepted(fd, 0)
     assert not bounds.heard(9, "a")
-    assert bounds.accepted(10, NEW_US) == [Excess(1, None), Excess(2, None)]
+    assert bounds.accepted(10, NEW_US) == [ExcessConnection(1, None), ExcessConnection(2, None)]
     assert bounds.owner_of(0) is None
 
 
 def test_a_connection_that_is_over_leaves_its_room() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(1, 1))
+    bounds = ConnectionLimiter(ConnectionLimits(1, 1))
     for fd in range(10):
         assert not bounds.accepted(fd, 0) and not bounds.heard(fd, "a")
         bounds.ended(fd)
 
 
 def test_one_that_was_heard_before_it_was_told_of_is_no_stranger() -> None:
-    bounds = ConnectionBounds(ConnectionLimits(8, 1))
+    bounds = ConnectionLimiter(ConnectionLimits(8, 1))
     bounds.heard(1, "a")
     assert not bounds.accepted(1, 0) and not bounds.accepted(2, 0)
 
@@ -74,10 +74,10 @@ MOVE = st.tuples(st.sampled_from(("come", "speak", "leave", "wait")), st.integer
 
 @given(st.lists(MOVE))
 def test_no_room_is_ever_exceeded_and_nobody_loses_more_than_who_has_most(moves: list[tuple[str, int, str]]) -> None:
-    bounds, now_us = ConnectionBounds(ConnectionLimits(4, 3)), 0
+    bounds, now_us = ConnectionLimiter(ConnectionLimits(4, 3)), 0
     there: dict[int, str | None] = {}
     for what, fd, key in moves:
-        going: list[Excess] = []
+        going: list[ExcessConnection] = []
         if what == "come" and fd not in there:
             going, there[fd] = bounds.accepted(fd, now_us), None
         elif what == "speak" and fd in there:

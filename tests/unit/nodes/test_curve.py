@@ -11,7 +11,7 @@ import pytest
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret
-from nodes.transport.curve import Change, Curve
+from nodes.transport.curve import CurveSecurity, KeyChange
 
 SERVER = principals.server("a")
 
@@ -26,7 +26,7 @@ def test_a_rotation_that_finds_no_descriptor_is_said_once_and_taken_up_as_soon_a
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     make(tmp_path)
-    curve = Curve(tmp_path, SERVER, ("a", "b"))
+    curve = CurveSecurity(tmp_path, SERVER, ("a", "b"))
     make(tmp_path)
 
     def no_descriptor_left(path: str, flags: int, mode: int) -> int:
@@ -38,5 +38,5 @@ def test_a_rotation_that_finds_no_descriptor_is_said_once_and_taken_up_as_soon_a
     said = capsys.readouterr()
     assert (said.out + said.err).count("could not load the new secret key") == 1
     assert (said.out + said.err).count("problem in the allow-list") == 1
-    assert curve.refresh() == Change(is_allow_list=True, revoked=frozenset(), must_reopen=True)
-    assert curve.refresh() == Change(is_allow_list=False, revoked=frozenset(), must_reopen=False)
+    assert curve.refresh() == KeyChange(is_allow_list=True, revoked=frozenset(), must_reopen=True)
+    assert curve.refresh() == KeyChange(is_allow_list=False, revoked=frozenset(), must_reopen=False)

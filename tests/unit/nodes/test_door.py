@@ -22,8 +22,8 @@ from nodes.rooms.roles import ROLES
 from nodes.transport import refusals, roles, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_bounds import ConnectionLimits
-from nodes.transport.curve import OPEN, Curve
-from nodes.transport.door import PEER_GONE, Door, Received, Session
+from nodes.transport.curve import OPEN, CurveSecurity
+from nodes.transport.door import PEER_GONE, Listener, PeerSession, ReceivedMessage
 from nodes.transport.sockets import Socket
 from nodes.transport.tcp import UNKNOWN_ADDRESS, address_of
 
@@ -65,7 +65,7 @@ class House:
         for one in (SERVER, FACULTY, OTHER, PROGRAM):
             self.make(one)
         self.context, self.loop = sockets.context(), Loop()
-        self.security = Curve(keys, SERVER, NAMES) if security else OPEN
+        self.security = CurveSecurity(keys, SERVER, NAMES) if security else OPEN
         connection_limits = None if limits is None else {opens: limits}
         self.authenticator = Authenticator(
             self.security if asked else OPEN, self.loop, self.context, ROLES, connection_limits
@@ -74,8 +74,8 @@ class House:
         listen = {roles.REQUESTS: sockets.request_router, roles.REPAIR: sockets.repair_router}[opens]
         router = listen(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
-        self.received: list[Received] = []
-        self.door = Door(opens, router, self.authenticator, self.loop, self.context, self._on_ready)
+        self.received: list[ReceivedMessage] = []
+        self.door = Listener(opens, router, self.authenticator, self.loop, self.context, self._on_ready)
         self._made: list[Socket] = []
         self._strangers = sockets.context()
 
@@ -90,11 +90,15 @@ class House:
 
     def call(self, own: Principal) -> Socket:
         """A peer with that principal's keys."""
-        return self.keep(sockets.request_dealer(self._strangers, self.endpoint, SERVER, Curve(self.keys, own, NAMES)))
+        return self.keep(
+            sockets.request_dealer(self._strangers, self.endpoint, SERVER, CurveSecurity(self.keys, own, NAMES))
+        )
 
     def call_as_server(self, own: Principal) -> Socket:
         """Likewise, at a door where servers come."""
-        return self.keep(sockets.repair_dealer(self._strangers, self.endpoint, SERVER, Curve(self.keys, own, NAMES)))
+        return self.keep(
+            sockets.repair_dealer(self._strangers, self.endpoint, SERVER, CurveSecurity(self.keys, own, NAMES))
+        )
 
     def stranger(self, kind: int = zmq.DEALER) -> Socket:
         """A peer that is to be prepared by hand, and connected."""
@@ -114,7 +118,7 @@ class House:
         self.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
         peer.send_multipart(frames)
 
-    def heard(self, own: Principal, words: bytes) -> tuple[Socket, Session]:
+    def heard(self, own: Principal, words: bytes) -> tuple[Socket, PeerSession]:
         """A peer with that principal's keys, once it has said this, and the session that it has here."""
         peer, before = self.call(own), len(self.received)
         self.say(peer, b"", words)
@@ -226,7 +230,7 @@ def curve(house: House, server_key: bytes) -> Socket:
 
 
 def server_key(house: House) -> bytes:
-    assert isinstance(house.security, Curve)
+    assert isinstance(house.security, CurveSecurity)
     newest = house.security.allow_list.newest(SERVER)
     assert newest is not None
     return newest.curve
@@ -327,7 +331,7 @@ def test_a_revoked_key_that_could_not_come_here_ends_no_connection(house: House)
     peer = house.call(FACULTY)
     ends = house.keep(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
     house.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
-    assert isinstance(house.security, Curve)
+    assert isinstance(house.security, CurveSecurity)
     allowed = house.security.allow_list
     remove_allowed(house.keys, PROGRAM)
     house.turn_until(lambda: allowed.newest(PROGRAM) is None)
@@ -339,7 +343,7 @@ def test_a_revoked_key_that_could_not_come_here_ends_no_connection(house: House)
 def test_what_a_revoked_session_said_before_it_ended_does_not_count(house: House) -> None:
     peer, _ = house.heard(FACULTY, b"before")
     remove_allowed(house.keys, FACULTY)
-    assert isinstance(house.security, Curve)
+    assert isinstance(house.security, CurveSecurity)
     house.security.allow_list.refresh()
     for _ in range(3):
         peer.send_multipart([b"", b"after"])
@@ -349,7 +353,7 @@ def test_what_a_revoked_session_said_before_it_ended_does_not_count(house: House
     assert len(house.received) == 1
 
 
-def ended(house: House, session: Session) -> bool:
+def ended(house: House, session: PeerSession) -> bool:
     """Whether libzmq has closed that connection, whatever has been told of it."""
     try:
         return not stat.S_ISSOCK(os.fstat(session.fd).st_mode)
@@ -360,7 +364,7 @@ def ended(house: House, session: Session) -> bool:
 def chosen(house: House, own: Principal, route: bytes) -> Socket:
     """A peer that asks for a route as libzmq draws them."""
     peer = house.stranger()
-    Curve(house.keys, own, NAMES).call(peer, SERVER)
+    CurveSecurity(house.keys, own, NAMES).call(peer, SERVER)
     peer.set(zmq.ROUTING_ID, route)
     peer.connect(house.endpoint)
     return peer
@@ -395,7 +399,7 @@ def test_an_answer_is_its_sessions_and_goes_to_nobody_who_has_its_route_by_now(h
 def test_what_is_ready_for_a_revoked_session_is_not_said_and_counted(house: House) -> None:
     peer, _ = house.heard(FACULTY, b"x")
     remove_allowed(house.keys, FACULTY)
-    assert isinstance(house.security, Curve)
+    assert isinstance(house.security, CurveSecurity)
     house.security.allow_list.refresh()
     house.door.end_revoked()
     assert house.door.send(house.received[0].session, b"", b"secret") == refusals.REVOKED
@@ -472,7 +476,7 @@ def test_a_key_that_is_let_in_besides_ends_no_connection(house: House) -> None:
     events = sockets.monitor(house._strangers, quiet, zmq.EVENT_DISCONNECTED)
     seventh = principals.faculty(7)
     house.make(seventh)
-    house.turn_until(lambda: isinstance(house.security, Curve) and house.security.allow_list.newest(seventh))
+    house.turn_until(lambda: isinstance(house.security, CurveSecurity) and house.security.allow_list.newest(seventh))
     house.say(quiet, b"", b"still there")
     house.turn_until(lambda: house.received)
     assert not events.poll(0)

@@ -16,9 +16,9 @@ import zmq
 
 from nodes.transport import inbound_bounds, refusals, roles, sockets
 from nodes.transport.connection_bounds import ConnectionLimits
-from nodes.transport.curve import OPEN, Curve
-from nodes.transport.door import PARTS_SKIPPED_MAX, Door
-from nodes.transport.inbound_bounds import SUBSCRIBER_BYTES_MAX, Ended, InboundBounds, unread_bytes_max
+from nodes.transport.curve import OPEN, CurveSecurity
+from nodes.transport.door import PARTS_SKIPPED_MAX, Listener
+from nodes.transport.inbound_bounds import SUBSCRIBER_BYTES_MAX, DroppedConnection, InboundLimiter, unread_bytes_max
 from nodes.transport.sockets import MESSAGE_BYTES_MAX
 from nodes.transport.tcp import received_bytes
 from tests.unit.nodes.test_door import FACULTY, NAMES, OTHER, SERVER, House
@@ -142,7 +142,7 @@ def test_a_peer_that_is_held_back_is_not_taken_for_a_hostile_one(make: Make) -> 
     """It fills the queue of its connection and every buffer of the kernel with the longest messages there are."""
     house = make(security=False)
     message = frame(b"", MORE) + frame(bytes(MESSAGE_BYTES_MAX))
-    watch, said, ended = InboundBounds(), 0, deque[Ended]()
+    watch, said, ended = InboundLimiter(), 0, deque[DroppedConnection]()
     watch.add(house.door, ended)
     with connect(house.endpoint) as peer:
         peer.settimeout(0.3)
@@ -186,7 +186,7 @@ def test_who_subscribes_without_end_is_ended_and_others_listen_on(make: Make) ->
     """libzmq keeps every subscription, and takes them in within one call for as long as they come."""
     house = make(security=False)
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Door(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     endpoint = sockets.bound_endpoint(pub)
     honest = house.keep(sockets.heartbeat_sub(house._strangers, endpoint, b"", SERVER, OPEN))
 
@@ -218,9 +218,9 @@ def test_a_subscriber_that_sends_heartbeats_stays(make: Make, security: bool) ->
     sub.set(zmq.HEARTBEAT_IVL, 1)
     sub.set(zmq.HEARTBEAT_TIMEOUT, HEARD_WITHIN_MS)
     sub.set(zmq.SUBSCRIBE, b"")
-    (Curve(house.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
+    (CurveSecurity(house.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
     sub.connect(sockets.bound_endpoint(pub))
-    with closing(Door(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
+    with closing(Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
         house.turn_until(lambda: beats._bounds._owners)
         [fd] = beats._bounds._owners
         house.turn_until(lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or refused_at(house, roles.HEARTBEATS))
@@ -244,8 +244,8 @@ def test_a_client_that_sends_nothing_but_heartbeats_stays(make: Make, monkeypatc
 def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
     house = make()
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", house.security)
-    beats = Door(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
-    curve = Curve(house.keys, FACULTY, NAMES)
+    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    curve = CurveSecurity(house.keys, FACULTY, NAMES)
     house.keep(sockets.heartbeat_sub(house._strangers, sockets.bound_endpoint(pub), b"", SERVER, curve))
     house.turn_until(lambda: any(beats._bounds._owned))
     assert [owner.partition("#")[0] for owner in beats._bounds._owned] == [str(FACULTY)]
@@ -255,7 +255,7 @@ def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
 def test_the_last_subscriber_may_go_and_others_come(make: Make) -> None:
     house = make(security=False)
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Door(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))

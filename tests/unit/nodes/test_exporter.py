@@ -14,7 +14,7 @@ from prometheus_client import CollectorRegistry, Gauge
 
 from nodes.config.cluster import http_address
 from nodes.process.errors import BindFailed
-from nodes.process.exporter import CONNECTIONS_MAX, REQUEST_BYTES_MAX, Exporter
+from nodes.process.exporter import CONNECTIONS_MAX, REQUEST_BYTES_MAX, HttpExporter
 from nodes.process.version import version
 from tests.waiting import WITHIN_S
 
@@ -35,10 +35,10 @@ def node() -> Node:
 
 
 @pytest.fixture
-def exporter(node: Node) -> Iterator[Exporter]:
+def exporter(node: Node) -> Iterator[HttpExporter]:
     registry = CollectorRegistry()
     Gauge("rsm_epoch", "Epoch.", ["node"], registry=registry).labels("a").set(7)
-    served = Exporter(
+    served = HttpExporter(
         "127.0.0.1",
         0,
         status=lambda: {"kind": "server", "name": "Año"},
@@ -51,7 +51,7 @@ def exporter(node: Node) -> Iterator[Exporter]:
     served.close()
 
 
-def ask(exporter: Exporter, target: str, method: str = "GET") -> tuple[int, str]:
+def ask(exporter: HttpExporter, target: str, method: str = "GET") -> tuple[int, str]:
     connection = HTTPConnection(*http_address(exporter.url), timeout=WITHIN_S)
     try:
         connection.request(method, target)
@@ -61,26 +61,26 @@ def ask(exporter: Exporter, target: str, method: str = "GET") -> tuple[int, str]
         connection.close()
 
 
-def ask_once_there_is_room(exporter: Exporter) -> int:
+def ask_once_there_is_room(exporter: HttpExporter) -> int:
     """A thread is free soon after its client was told that it is over."""
     while True:
         with suppress(ConnectionError):
             return ask(exporter, "/livez")[0]
 
 
-def test_metrics_come_from_the_registry_given_and_from_no_other(exporter: Exporter) -> None:
+def test_metrics_come_from_the_registry_given_and_from_no_other(exporter: HttpExporter) -> None:
     status, text = ask(exporter, "/metrics")
     assert status == 200
     assert 'rsm_epoch{node="a"} 7.0' in text
     assert "python_info" not in text
 
 
-def test_status_is_the_object_and_the_version(exporter: Exporter) -> None:
+def test_status_is_the_object_and_the_version(exporter: HttpExporter) -> None:
     status, text = ask(exporter, "/status")
     assert (status, json.loads(text)) == (200, {"kind": "server", "name": "Año", "version": version()})
 
 
-def test_probes_follow_the_node(exporter: Exporter, node: Node) -> None:
+def test_probes_follow_the_node(exporter: HttpExporter, node: Node) -> None:
     assert ask(exporter, "/livez")[0] == 200
     assert [ask(exporter, "/readyz")[0], ask(exporter, "/primary")[0]] == [200, 503]
     node.serves, node.leads = False, True
@@ -91,17 +91,17 @@ def test_probes_follow_the_node(exporter: Exporter, node: Node) -> None:
     ("query", "expected"),
     [("", 200), ("?lag=3", 200), ("?lag=2", 503), ("?lag=x", 400), ("?lag=-1", 400), ("?lag=" + "9" * 30, 400)],
 )
-def test_backup_answers_by_lag(exporter: Exporter, query: str, expected: int) -> None:
+def test_backup_answers_by_lag(exporter: HttpExporter, query: str, expected: int) -> None:
     assert ask(exporter, f"/backup{query}")[0] == expected
 
 
-def test_only_what_there_is(exporter: Exporter) -> None:
+def test_only_what_there_is(exporter: HttpExporter) -> None:
     assert ask(exporter, "/nothing")[0] == 404
     assert ask(exporter, "/backup?" + "a=1&" * 9)[0] == 400
 
 
 @pytest.mark.parametrize("target", ["/status", "/primary", "/nothing"])
-def test_head_is_get_without_the_body(exporter: Exporter, target: str) -> None:
+def test_head_is_get_without_the_body(exporter: HttpExporter, target: str) -> None:
     told = {}
     for method in ("GET", "HEAD"):
         connection = HTTPConnection(*http_address(exporter.url), timeout=WITHIN_S)
@@ -114,7 +114,7 @@ def test_head_is_get_without_the_body(exporter: Exporter, target: str) -> None:
 
 
 @pytest.mark.parametrize("method", ["POST", "PUT", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get"])
-def test_any_other_method_is_refused_in_one_plain_sentence(exporter: Exporter, method: str) -> None:
+def test_any_other_method_is_refused_in_one_plain_sentence(exporter: HttpExporter, method: str) -> None:
     connection = HTTPConnection(*http_address(exporter.url), timeout=WITHIN_S)
     connection.request(method, "/status")
     response = connection.getresponse()
@@ -125,10 +125,10 @@ def test_any_other_method_is_refused_in_one_plain_sentence(exporter: Exporter, m
     assert said == "only GET and HEAD are answered here\n"
 
 
-def test_a_port_in_use_is_one_sentence(exporter: Exporter) -> None:
+def test_a_port_in_use_is_one_sentence(exporter: HttpExporter) -> None:
     host, port = http_address(exporter.url)
     with pytest.raises(BindFailed, match=f"cannot serve HTTP on {host}:{port}: Address already in use"):
-        Exporter(host, port, status=dict[str, Any], registry=CollectorRegistry())
+        HttpExporter(host, port, status=dict[str, Any], registry=CollectorRegistry())
 
 
 @pytest.mark.parametrize(
@@ -136,13 +136,13 @@ def test_a_port_in_use_is_one_sentence(exporter: Exporter) -> None:
     [b"GET /" + b"a" * REQUEST_BYTES_MAX, b"GET /livez HTTP/1.0\r\n" + b"X: y\r\n" * (REQUEST_BYTES_MAX // 6)],
     ids=["request line", "headers"],
 )
-def test_a_request_that_is_too_long_is_refused(exporter: Exporter, request_bytes: bytes) -> None:
+def test_a_request_that_is_too_long_is_refused(exporter: HttpExporter, request_bytes: bytes) -> None:
     with socket.create_connection(http_address(exporter.url), timeout=WITHIN_S) as connection:
         connection.sendall(request_bytes)
         assert connection.recv(100).startswith(b"HTTP/1.0 431 ")
 
 
-def test_a_client_that_sends_a_byte_now_and_then_is_not_waited_for(exporter: Exporter) -> None:
+def test_a_client_that_sends_a_byte_now_and_then_is_not_waited_for(exporter: HttpExporter) -> None:
     """However short its pauses are."""
     with socket.create_connection(http_address(exporter.url), timeout=0.05) as connection:
         connection.sendall(b"GET /livez HTTP/1.0\r\n")
@@ -157,7 +157,7 @@ def test_a_client_that_sends_a_byte_now_and_then_is_not_waited_for(exporter: Exp
                 is_open = False
 
 
-def test_slow_clients_hold_up_nobody_for_long(exporter: Exporter) -> None:
+def test_slow_clients_hold_up_nobody_for_long(exporter: HttpExporter) -> None:
     address = http_address(exporter.url)
     slow = [socket.create_connection(address, timeout=WITHIN_S) for _ in range(CONNECTIONS_MAX)]
     try:
@@ -170,7 +170,7 @@ def test_slow_clients_hold_up_nobody_for_long(exporter: Exporter) -> None:
             connection.close()
 
 
-def test_connections_are_bounded_and_those_that_say_nothing_are_ended(exporter: Exporter) -> None:
+def test_connections_are_bounded_and_those_that_say_nothing_are_ended(exporter: HttpExporter) -> None:
     address = http_address(exporter.url)
     silent = [socket.create_connection(address, timeout=WITHIN_S) for _ in range(CONNECTIONS_MAX + 4)]
     try:

@@ -9,22 +9,22 @@ from typing import TypeVar
 import pytest
 
 from es.replication.instant import ClockReading
-from nodes.replication.beats import Beat
+from nodes.replication.beats import ServerHeartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty import past
 from nodes.rooms.faculty.core import BACKOFF_MAX, WAITERS_MAX, FacultyCore, FacultySettings, accept_whole
 from nodes.rooms.faculty.effects import (
-    Abandon,
+    AbandonTransaction,
     AnswerProgram,
     Effect,
-    OutageTimed,
+    RecordLatency,
+    RecordOutage,
     SavePrograms,
     ServerChanged,
-    Submit,
-    Timed,
+    SubmitToServer,
 )
 from nodes.rooms.faculty.program_registry import PROGRAMS_MAX, ProgramRegistry
-from nodes.rooms.wire.schema import Dropped, Invalid, ProgramRequest, Receipt, Res
+from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, ProgramRequest, Receipt, Res
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Answer, Proposal, Reserve
 
@@ -64,7 +64,7 @@ class Faculty:
         self, node: str = "a", epoch: int = 1, active: bool = True, waits_for: str | None = None
     ) -> list[Effect]:
         role = "primary" if active else "backup"
-        beat = Beat(node, role, epoch, 0, active, ENDPOINTS.get(node, ""), ("a", "b"), waits_for)
+        beat = ServerHeartbeat(node, role, epoch, 0, active, ENDPOINTS.get(node, ""), ("a", "b"), waits_for)
         return self.core.on_beat(beat, self.now)
 
     def ask(self, request: ProgramRequest = REQUEST, route: object = "r1") -> list[Effect]:
@@ -88,8 +88,8 @@ def only(effects: list[Effect], kind: type[E]) -> list[E]:
     return [effect for effect in effects if isinstance(effect, kind)]
 
 
-def timed(leg: str, ms: int, ended_ms: int, status: str = "", code: str = "") -> Timed:
-    return Timed(leg, ms * MS, "t1", 1, ended_ms * MS, status, code)
+def timed(leg: str, ms: int, ended_ms: int, status: str = "", code: str = "") -> RecordLatency:
+    return RecordLatency(leg, ms * MS, "t1", 1, ended_ms * MS, status, code)
 
 
 def answers(effects: list[Effect]) -> list[tuple[object, str, str | None]]:
@@ -104,9 +104,9 @@ def faculty() -> Faculty:
 
 
 def test_a_request_becomes_a_sol_then_an_ack_then_the_result(faculty: Faculty) -> None:
-    assert faculty.ask() == [Submit("t1", "a", RESERVE)]
+    assert faculty.ask() == [SubmitToServer("t1", "a", RESERVE)]
     faculty.ms = 10
-    assert faculty.hear(WHOLE) == [timed("sol_prop", 10, 10), Submit("t1", "a", Answer("t1", 3, True))]
+    assert faculty.hear(WHOLE) == [timed("sol_prop", 10, 10), SubmitToServer("t1", "a", Answer("t1", 3, True))]
     faculty.ms = 25
     assert faculty.hear(DONE) == [
         timed("ack_res", 15, 25),
@@ -120,13 +120,13 @@ def test_a_request_becomes_a_sol_then_an_ack_then_the_result(faculty: Faculty) -
 
 
 def test_the_term_is_the_facultys_unless_the_program_names_one(faculty: Faculty) -> None:
-    [submit] = only(faculty.ask(REQUEST._replace(term="2026-1", partial=True)), Submit)
+    [submit] = only(faculty.ask(REQUEST._replace(term="2026-1", partial=True)), SubmitToServer)
     assert submit.message == RESERVE._replace(term="2026-1", partial=True)
 
 
 def test_a_request_without_id_gets_one(faculty: Faculty) -> None:
-    submits = only(faculty.ask(REQUEST._replace(transaction_id=None)), Submit)
-    submits += only(faculty.ask(REQUEST._replace(transaction_id=None)), Submit)
+    submits = only(faculty.ask(REQUEST._replace(transaction_id=None)), SubmitToServer)
+    submits += only(faculty.ask(REQUEST._replace(transaction_id=None)), SubmitToServer)
     assert [submit.transaction_id for submit in submits] == ["drawn-0", "drawn-1"]
 
 
@@ -149,7 +149,7 @@ def test_a08_it_takes_what_covers_the_request_whole(partial: bool, proposal: Pro
 
 def test_a08_a_partial_proposal_nobody_allowed_is_rejected(faculty: Faculty) -> None:
     faculty.ask()
-    [submit] = only(faculty.hear(PART), Submit)
+    [submit] = only(faculty.hear(PART), SubmitToServer)
     assert submit.message == Answer("t1", 3, False)
 
 
@@ -189,18 +189,18 @@ def test_a06_in_flight_transactions_move_to_the_new_server_at_once(faculty: Facu
     faculty.ask(REQUEST._replace(transaction_id="t2"))
     faculty.hear(WHOLE)
     assert faculty.beat("b", epoch=2) == [
-        OutageTimed("without_server", 0),
+        RecordOutage("without_server", 0),
         ServerChanged("a", "b", 2),
-        Submit("t1", "b", Answer("t1", 3, True)),
-        Submit("t2", "b", RESERVE._replace(transaction_id="t2")),
+        SubmitToServer("t1", "b", Answer("t1", 3, True)),
+        SubmitToServer("t2", "b", RESERVE._replace(transaction_id="t2")),
     ]
 
 
 def test_a06_a_server_that_comes_back_gets_everything_again_and_is_no_change(faculty: Faculty) -> None:
     faculty.ask()
-    assert only(faculty.pass_ms(600, beats_of=None), Submit) == []
+    assert only(faculty.pass_ms(600, beats_of=None), SubmitToServer) == []
     assert faculty.follows() is None
-    assert faculty.beat("a") == [OutageTimed("without_server", 600 * MS), Submit("t1", "a", RESERVE)]
+    assert faculty.beat("a") == [RecordOutage("without_server", 600 * MS), SubmitToServer("t1", "a", RESERVE)]
     assert faculty.core.server_changes == 0
 
 
@@ -209,13 +209,13 @@ def test_a19_an_outage_lasts_from_the_last_beat_to_the_next_server_and_to_the_fi
 ) -> None:
     faculty.ask()
     faculty.pass_ms(700, beats_of=None)
-    assert OutageTimed("without_server", 700 * MS) in faculty.beat("b", epoch=2)
+    assert RecordOutage("without_server", 700 * MS) in faculty.beat("b", epoch=2)
     faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "UNAVAILABLE", "NOT_ACTIVE"), server="b"), OutageTimed) == []
+    assert only(faculty.hear(Res("t1", "UNAVAILABLE", "NOT_ACTIVE"), server="b"), RecordOutage) == []
     faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), OutageTimed) == [OutageTimed("first_result", 100 * MS)]
+    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), RecordOutage) == [RecordOutage("first_result", 100 * MS)]
     faculty.ask(REQUEST._replace(transaction_id="t2"))
-    assert only(faculty.hear(Res("t2", "DENIED"), server="b"), OutageTimed) == [], "once an outage"
+    assert only(faculty.hear(Res("t2", "DENIED"), server="b"), RecordOutage) == [], "once an outage"
 
 
 def test_a19_time_without_requests_is_not_part_of_an_outage(faculty: Faculty) -> None:
@@ -224,13 +224,13 @@ def test_a19_time_without_requests_is_not_part_of_an_outage(faculty: Faculty) ->
     faculty.pass_ms(45_000, beats_of="b", epoch=2)
     faculty.ask()
     faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), OutageTimed) == [OutageTimed("first_result", 50 * MS)]
+    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), RecordOutage) == [RecordOutage("first_result", 50 * MS)]
 
 
 def test_a06_a_request_without_active_server_waits_for_one() -> None:
     faculty = Faculty()
     assert faculty.ask() == []
-    assert faculty.beat("b", epoch=7) == [ServerChanged(None, "b", 7), Submit("t1", "b", RESERVE)]
+    assert faculty.beat("b", epoch=7) == [ServerChanged(None, "b", 7), SubmitToServer("t1", "b", RESERVE)]
 
 
 def test_a_beat_of_a_stranger_is_ignored_and_counted(faculty: Faculty) -> None:
@@ -248,7 +248,7 @@ def test_a_silent_server_is_asked_again_with_bounded_backoff() -> None:
     faculty.ask()
     times = []
     while faculty.ms < 16_000 - 50:
-        if only(faculty.pass_ms(50), Submit):
+        if only(faculty.pass_ms(50), SubmitToServer):
             times.append(faculty.ms)
     assert times == [1_000, 3_000, 7_000, 11_000, 15_000]
     assert times[-1] - times[-2] == BACKOFF_MAX * RETRY_MS
@@ -257,7 +257,7 @@ def test_a_silent_server_is_asked_again_with_bounded_backoff() -> None:
 def test_after_the_proposal_the_answer_is_what_is_sent_again(faculty: Faculty) -> None:
     faculty.ask()
     faculty.hear(WHOLE)
-    assert faculty.pass_ms(RETRY_MS) == [Submit("t1", "a", Answer("t1", 3, True))]
+    assert faculty.pass_ms(RETRY_MS) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
 def test_a_second_proposal_changes_nothing(faculty: Faculty) -> None:
@@ -270,7 +270,7 @@ def test_a_second_proposal_changes_nothing(faculty: Faculty) -> None:
 def test_a_proposal_while_no_beats_come_is_answered_to_its_sender(faculty: Faculty) -> None:
     faculty.ask()
     faculty.pass_ms(600, beats_of=None)
-    assert only(faculty.hear(WHOLE), Submit) == [Submit("t1", "a", Answer("t1", 3, True))]
+    assert only(faculty.hear(WHOLE), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
 def test_what_nobody_asked_is_ignored_and_counted(faculty: Faculty) -> None:
@@ -289,7 +289,7 @@ def test_busy_is_passed_on_if_every_attempt_got_it(faculty: Faculty) -> None:
     effects = faculty.hear(BUSY)
     assert answers(effects) == [("r1", "UNAVAILABLE", "BUSY")]
     assert faculty.core.refusals["BUSY"] == 0, "the server has counted it"
-    assert only(effects, Timed)[-1] == timed("program", 0, 0, "UNAVAILABLE", "BUSY")
+    assert only(effects, RecordLatency)[-1] == timed("program", 0, 0, "UNAVAILABLE", "BUSY")
 
 
 def test_busy_after_an_unanswered_attempt_is_not_passed_on(faculty: Faculty) -> None:
@@ -304,15 +304,15 @@ def test_busy_after_the_proposal_is_not_passed_on(faculty: Faculty) -> None:
     faculty.ask()
     faculty.hear(WHOLE)
     assert faculty.hear(BUSY) == []
-    assert only(faculty.pass_ms(RETRY_MS), Submit) == [Submit("t1", "a", Answer("t1", 3, True))]
+    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
 def test_not_active_with_a_hint_goes_there_at_once_and_only_once(faculty: Faculty) -> None:
     faculty.ask()
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [Submit("t1", "b", RESERVE)]
+    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
     assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["a"]), "b") == []
-    assert only(faculty.pass_ms(RETRY_MS), Submit) == [Submit("t1", "a", RESERVE)]
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [Submit("t1", "b", RESERVE)]
+    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
+    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
 
 
 def test_not_active_from_a_server_already_left_is_no_news(faculty: Faculty) -> None:
@@ -325,7 +325,7 @@ def test_not_active_from_a_server_already_left_is_no_news(faculty: Faculty) -> N
 def test_not_active_without_a_usable_hint_waits_for_the_retry(faculty: Faculty, active: str | None) -> None:
     faculty.ask()
     assert faculty.hear(NOT_ACTIVE._replace(active=active)) == []
-    assert only(faculty.pass_ms(RETRY_MS), Submit) == [Submit("t1", "a", RESERVE)]
+    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
 def test_not_active_from_every_attempt_ends_unavailable(faculty: Faculty) -> None:
@@ -333,7 +333,7 @@ def test_not_active_from_every_attempt_ends_unavailable(faculty: Faculty) -> Non
     faculty.hear(NOT_ACTIVE)
     for _ in range(ANSWER_MS // 50):
         effects = faculty.pass_ms(50)
-        for _ in only(effects, Submit):
+        for _ in only(effects, SubmitToServer):
             faculty.hear(NOT_ACTIVE)
         if only(effects, AnswerProgram):
             break
@@ -345,9 +345,9 @@ def test_every_program_is_answered_in_time_with_unknown_at_the_latest(faculty: F
     faculty.pass_ms(ANSWER_MS - 50)
     assert faculty.core.in_flight == 1
     effects = faculty.pass_ms(50)
-    assert only(effects, Abandon) == [Abandon("t1")]
+    assert only(effects, AbandonTransaction) == [AbandonTransaction("t1")]
     assert answers(effects) == [("r1", "UNKNOWN", None)]
-    assert only(effects, Timed) == [timed("program", ANSWER_MS, ANSWER_MS, "UNKNOWN")]
+    assert only(effects, RecordLatency) == [timed("program", ANSWER_MS, ANSWER_MS, "UNKNOWN")]
     assert faculty.core.in_flight == 0
 
 
@@ -373,7 +373,7 @@ def test_what_ended_unknown_never_ends_unavailable_later(faculty: Faculty) -> No
 def test_a_server_that_says_unknown_is_asked_again(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.hear(Res("t1", "UNKNOWN")) == []
-    assert only(faculty.pass_ms(RETRY_MS), Submit) == [Submit("t1", "a", RESERVE)]
+    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
 @pytest.mark.parametrize("late", [WHOLE, DONE, BUSY], ids=lambda late: type(late).__name__)
@@ -382,7 +382,7 @@ def test_what_this_asking_has_not_submitted_is_not_answered(late: Proposal | Res
     faculty.ask()
     assert faculty.hear(late) == []
     assert faculty.core.ignored["not_submitted"] == 1
-    assert only(faculty.beat(), Submit) == [Submit("t1", "a", RESERVE)]
+    assert only(faculty.beat(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
 # --- joining, conflicts, bounds
@@ -413,12 +413,12 @@ def test_a10_the_same_id_with_another_body_is_a_conflict(faculty: Faculty, other
     faculty.ask()
     assert faculty.ask(other, "r2") == [], "which of them stands is not known yet"
     assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None), ("r2", "INVALID", "CONFLICT")]
-    [submit] = only(faculty.ask(other, "r3"), Submit)
+    [submit] = only(faculty.ask(other, "r3"), SubmitToServer)
     assert submit.message != RESERVE, "what has ended is the servers' to remember"
     told = CONFLICT._replace(reason="this id came before with another something")
     assert only(faculty.hear(told), AnswerProgram) == [AnswerProgram("r3", told)]
     assert +faculty.core.results == {"ACCEPTED": 1, "INVALID": 2}
-    assert only(faculty.ask(), Submit) == [Submit("t1", "a", RESERVE)], "a repetition is none"
+    assert only(faculty.ask(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)], "a repetition is none"
 
 
 CLOSED = Res("t1", "INVALID", "TERM_CLOSED", "the term is closed")
@@ -443,7 +443,7 @@ def test_a10_a_late_result_is_not_that_of_another_request(faculty: Faculty) -> N
     faculty.ask()
     faculty.pass_ms(RETRY_MS)
     faculty.hear(DONE)
-    assert faculty.ask(OTHER, "r2") == [Submit("t1", "a", RESERVE)], "that one's result may still come"
+    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)], "that one's result may still come"
     assert answers(faculty.hear(DONE)) == [("r2", "INVALID", "CONFLICT")]
     assert faculty.hear(DONE) == []
     assert faculty.core.ignored["unknown_transaction"] == 1
@@ -455,7 +455,7 @@ def test_a10_a_late_result_hides_a_closed_term_for_one_asking_only(faculty: Facu
     faculty.hear(DONE)
     faculty.ask(OTHER, "r2")
     assert answers(faculty.hear(CLOSED)) == [("r2", "UNKNOWN", None)]
-    [submit] = only(faculty.ask(OTHER, "r2"), Submit)
+    [submit] = only(faculty.ask(OTHER, "r2"), SubmitToServer)
     assert submit.message == RESERVE._replace(classrooms=8)
     faculty.hear(WHOLE)
     own = DONE._replace(receipt=Receipt(1, 9, "cd", 2))
@@ -484,9 +484,9 @@ def test_a10_a_server_that_was_not_asked_this_time_has_nothing_to_say(faculty: F
     assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
     faculty.beat("a", active=False)
     faculty.beat("b", epoch=2)
-    assert only(faculty.ask(OTHER, "r2"), Submit) == [Submit("t1", "b", RESERVE)]
+    assert only(faculty.ask(OTHER, "r2"), SubmitToServer) == [SubmitToServer("t1", "b", RESERVE)]
     assert answers(faculty.hear(CLOSED, "b")) == [("r2", "UNKNOWN", None)]
-    assert only(faculty.ask(OTHER, "r2"), Submit) == [Submit("t1", "b", RESERVE._replace(classrooms=8))]
+    assert only(faculty.ask(OTHER, "r2"), SubmitToServer) == [SubmitToServer("t1", "b", RESERVE._replace(classrooms=8))]
     assert faculty.hear(DONE) == []
     assert faculty.core.ignored["not_submitted"] == 1
     own = DONE._replace(receipt=Receipt(2, 9, "cd", 2))
@@ -498,14 +498,14 @@ def test_a10_beside_an_expiry_that_was_pushed_the_acks_answer_is_still_to_come(f
     faculty.ask()
     faculty.hear(WHOLE)
     assert answers(faculty.hear(expired)) == [("r1", "CANCELED", "ACK_TIMEOUT")]
-    assert faculty.ask(OTHER, "r2") == [Submit("t1", "a", RESERVE)]
+    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)]
     assert answers(faculty.hear(expired)) == [("r2", "INVALID", "CONFLICT")], "and never that one's result"
 
 
 def test_a10_while_a_request_is_in_doubt_another_one_waits_for_its_result(faculty: Faculty) -> None:
     faculty.ask()
     assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
-    assert faculty.ask(OTHER, "r2") == [Submit("t1", "a", RESERVE)]
+    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)]
     assert answers(faculty.hear(DONE)) == [("r2", "INVALID", "CONFLICT")]
     assert faculty.core.results["ACCEPTED"] == 0, "no program asked for that"
 
@@ -520,14 +520,14 @@ def test_a10_what_no_server_has_taken_contradicts_nothing(faculty: Faculty) -> N
     faculty.ask()
     faculty.ask(OTHER, "r2")
     assert answers(faculty.hear(BUSY)) == [("r1", "UNAVAILABLE", "BUSY"), ("r2", "UNAVAILABLE", "BUSY")]
-    assert only(faculty.ask(OTHER), Submit) == [Submit("t1", "a", RESERVE._replace(classrooms=8))]
+    assert only(faculty.ask(OTHER), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE._replace(classrooms=8))]
 
 
 def test_a10_the_servers_first_request_is_asked_after_one_they_refused(faculty: Faculty) -> None:
     faculty.ask(OTHER, "r2")
     faculty.ask(REQUEST, "r1")
     assert answers(faculty.hear(CONFLICT)) == [("r2", "INVALID", "CONFLICT"), ("r1", "UNKNOWN", None)]
-    assert only(faculty.ask(), Submit) == [Submit("t1", "a", RESERVE)]
+    assert only(faculty.ask(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
     assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None)]
 
 
@@ -570,7 +570,7 @@ def test_ended_requests_are_remembered_up_to_a_bound(faculty: Faculty, monkeypat
     first_asked = [
         submit.message.classrooms
         for number in (1, 2, 3)
-        for submit in only(faculty.ask(OTHER._replace(transaction_id=f"t{number}")), Submit)
+        for submit in only(faculty.ask(OTHER._replace(transaction_id=f"t{number}")), SubmitToServer)
         if isinstance(submit.message, Reserve)
     ]
     assert first_asked == [7, 8, 7], "those that may still be answered are asked about first, where they are known"
@@ -604,9 +604,9 @@ def test_more_than_the_bound_in_flight_is_busy() -> None:
 
 
 def test_a_malformed_request_is_answered(faculty: Faculty) -> None:
-    invalid = Invalid("t1", "salones", "is missing")
+    invalid = InvalidMessage("t1", "salones", "is missing")
     assert faculty.core.on_request("r1", invalid, faculty.now) == [AnswerProgram("r1", invalid.as_res())]
-    assert answers(faculty.core.on_request("r1", Dropped("not_encoded"), faculty.now)) == [
+    assert answers(faculty.core.on_request("r1", DroppedMessage("not_encoded"), faculty.now)) == [
         ("r1", "INVALID", "BAD_FIELD")
     ]
 
@@ -618,7 +618,7 @@ def test_a21_a_new_program_is_durable_before_its_request_leaves(faculty: Faculty
     save, submit = faculty.ask(REQUEST._replace(program="Civil"))
     assert isinstance(save, SavePrograms)
     assert json.loads(save.programs.unsaved() or "") == {"next_id": 3, "programs": {"Sistemas": 1, "Civil": 2}}
-    assert submit == Submit("t1", "a", RESERVE._replace(program="Civil", program_id=2))
+    assert submit == SubmitToServer("t1", "a", RESERVE._replace(program="Civil", program_id=2))
     assert only(faculty.ask(REQUEST._replace(program="Civil", transaction_id="t2")), SavePrograms) == []
 
 
@@ -626,7 +626,7 @@ def test_a21_programs_are_bounded() -> None:
     faculty = Faculty(programs=ProgramRegistry({f"p{n}": n for n in range(PROGRAMS_MAX)}))
     faculty.beat()
     assert answers(faculty.ask()) == [("r1", "UNAVAILABLE", "LIMIT_REACHED")]
-    assert only(faculty.ask(REQUEST._replace(program="p7")), Submit) != []
+    assert only(faculty.ask(REQUEST._replace(program="p7")), SubmitToServer) != []
     assert faculty.core.refusals == {"BUSY": 0, "LIMIT_REACHED": 1}
     assert faculty.core.bounds_used() == {"programs": 1.0, "in_flight": 0.01}
 
@@ -693,7 +693,7 @@ def test_a_program_that_is_known_under_another_spelling_is_named_if_that_is_aske
     [answer] = faculty.ask(REQUEST._replace(program="SISTEMAS ", checks=True))
     assert isinstance(answer, AnswerProgram)
     assert (answer.res.status, answer.res.code, answer.res.known) == ("INVALID", "SIMILAR_NAME", "Sistemas")
-    assert any(isinstance(effect, Submit) for effect in faculty.ask(REQUEST._replace(program="SISTEMAS ")))
+    assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST._replace(program="SISTEMAS ")))
 
 
 def test_who_asks_again_need_not_have_it_checked_again() -> None:
@@ -704,4 +704,4 @@ def test_who_asks_again_need_not_have_it_checked_again() -> None:
     faculty.hear(WHOLE)
     answered = [effect.route for effect in faculty.hear(DONE) if isinstance(effect, AnswerProgram)]
     assert answered == ["r1", "r2"]
-    assert any(isinstance(effect, Submit) for effect in faculty.ask(REQUEST, "r3"))
+    assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST, "r3"))

@@ -17,9 +17,9 @@ import zmq
 from es.replication.instant import ClockReading
 from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.process.loop import Loop, drain
-from nodes.replication.beats import Beat, encode_node_beat
+from nodes.replication.beats import ServerHeartbeat, encode_node_beat
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.program import NoAnswer, ProgramReply, TimeLimit, ask
+from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, ask
 from nodes.rooms.faculty import async_pattern, lbb_pattern, program_registry
 from nodes.rooms.faculty.shell import FacultyShell, Uplink
 from nodes.rooms.roles import ROLES
@@ -55,7 +55,7 @@ class ScriptedServer:
 
     def turn(self) -> None:
         """Beat, then answer what came."""
-        beat = Beat(self.speaks_of, "primary", self.epoch, 0, self.is_active, self.requests, ("a", "b"))
+        beat = ServerHeartbeat(self.speaks_of, "primary", self.epoch, 0, self.is_active, self.requests, ("a", "b"))
         self._pub.send(encode_node_beat(beat))
         self._router.poll(10)
         for peer, empty, payload in drain(self._router):
@@ -133,7 +133,7 @@ class Stage:
             FACULTY,
             self.shell.endpoint,
             request,
-            TimeLimit(),
+            AdaptiveTimeout(),
             context=self.context,
             security=OPEN,
             encoding=encoding,

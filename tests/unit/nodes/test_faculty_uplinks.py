@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from nodes.rooms import wire
-from nodes.rooms.faculty.uplinks import FreshConnections, LastingConnections
+from nodes.rooms.faculty.uplinks import PerRequestConnections, PersistentConnections
 from projections.rooms.commands import Answer, Reserve
 
 
@@ -15,7 +15,7 @@ def ids(payload: bytes) -> list[str]:
     return [message.transaction_id for message in wire.decode_requests(payload).messages]
 
 
-class Lasting(LastingConnections):
+class Lasting(PersistentConnections):
     def __init__(self) -> None:
         super().__init__()
         self.has_room = True
@@ -27,7 +27,7 @@ class Lasting(LastingConnections):
         return self.has_room
 
 
-class Fresh(FreshConnections[int]):
+class Fresh(PerRequestConnections[int]):
     """A connection is its number."""
 
     def __init__(self) -> None:

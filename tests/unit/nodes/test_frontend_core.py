@@ -7,21 +7,21 @@ from prometheus_client import CollectorRegistry
 
 from es.codec import Batch, BatchStamp
 from nodes.rooms import wire
-from nodes.rooms.server.frontend_core import OtherName
+from nodes.rooms.server.frontend_core import ProgramNameMismatch
 from nodes.rooms.server.metrics import PATTERNS, TERMS_SHOWN_MAX, ServerMetrics
 from nodes.rooms.wire.schema import SERVER_STATUSES, Res
 from nodes.transport.encoding import Encoding, parse
 from ops.lab.sim.small_rooms import HOLD_MS
 from projections.rooms.commands import Answer, Proposal, Reserve
-from tests.unit.nodes.simulated_door import ACK, ENDPOINTS, SOL, Door, msgpack
+from tests.unit.nodes.simulated_door import ACK, ENDPOINTS, SOL, SimulatedFrontend, msgpack
 
 
 @pytest.fixture
-def door() -> Door:
-    return Door()
+def door() -> SimulatedFrontend:
+    return SimulatedFrontend()
 
 
-def test_a_sol_is_answered_by_its_proposal_and_an_ack_by_its_result(door: Door) -> None:
+def test_a_sol_is_answered_by_its_proposal_and_an_ack_by_its_result(door: SimulatedFrontend) -> None:
     door.say(msgpack(SOL))
     [(route, [proposal])] = door.hear()
     assert isinstance(proposal, Proposal)
@@ -31,7 +31,7 @@ def test_a_sol_is_answered_by_its_proposal_and_an_ack_by_its_result(door: Door) 
     assert (res.status, res.classrooms, res.receipt.copies) == ("ACCEPTED", proposal.classrooms, 2)
 
 
-def test_an_ack_without_faculty_means_the_one_that_spoke_on_its_connection(door: Door) -> None:
+def test_an_ack_without_faculty_means_the_one_that_spoke_on_its_connection(door: SimulatedFrontend) -> None:
     door.say(msgpack(SOL), route=b"three")
     door.say(msgpack(SOL._replace(faculty_id=4)), route=b"four")
     door.hear()
@@ -41,13 +41,13 @@ def test_an_ack_without_faculty_means_the_one_that_spoke_on_its_connection(door:
 
 
 def test_who_does_not_lead_names_who_does() -> None:
-    door = Door("b")
+    door = SimulatedFrontend("b")
     door.take(msgpack(SOL))
     [(_, [res])] = door.hear()
     assert (res.status, res.code, res.active) == ("UNAVAILABLE", "NOT_ACTIVE", ENDPOINTS["a"])
 
 
-def test_who_speaks_in_arrays_is_answered_in_arrays_and_in_its_encoding(door: Door) -> None:
+def test_who_speaks_in_arrays_is_answered_in_arrays_and_in_its_encoding(door: SimulatedFrontend) -> None:
     door.say(msgpack(SOL, SOL._replace(transaction_id="t2")))
     [(_, answers)] = door.hear()
     assert [answer.transaction_id for answer in answers] == ["t1", "t2"]
@@ -59,7 +59,7 @@ def test_who_speaks_in_arrays_is_answered_in_arrays_and_in_its_encoding(door: Do
 
 @pytest.mark.parametrize("workers_for_all", [False, True])
 def test_a_req_peer_is_served_by_workers_and_gets_all_its_answers_in_one_payload(workers_for_all: bool) -> None:
-    door = Door(workers_for_all=workers_for_all)
+    door = SimulatedFrontend(workers_for_all=workers_for_all)
     pattern = "async" if workers_for_all else "lbb"
     door.say(msgpack(SOL, SOL._replace(transaction_id="t2")), pattern=pattern)
     assert (len(door.jobs), door.hear()) == (1, [])
@@ -70,7 +70,7 @@ def test_a_req_peer_is_served_by_workers_and_gets_all_its_answers_in_one_payload
     assert [answer.transaction_id for answer in answers] == ["t1", "t2"]
 
 
-def test_what_a_full_pool_of_workers_would_decode_waits(door: Door) -> None:
+def test_what_a_full_pool_of_workers_would_decode_waits(door: SimulatedFrontend) -> None:
     door.full = True
     door.say(msgpack(SOL), pattern="lbb")
     door.say(msgpack(SOL._replace(transaction_id="t2")), route=b"other")
@@ -80,7 +80,7 @@ def test_what_a_full_pool_of_workers_would_decode_waits(door: Door) -> None:
     assert len(door.jobs) == 1
 
 
-def test_what_is_malformed_is_answered_and_counted(door: Door) -> None:
+def test_what_is_malformed_is_answered_and_counted(door: SimulatedFrontend) -> None:
     door.say(b'{"tipo":"SOL","transaction_id":"t1"}', b"\xc1")
     answers = [parse(payload).items[0] for _, payload in door.core.outbox.flush()]
     assert {res["transaction_id"]: (res["status"], res["code"]) for res in answers} == {
@@ -90,7 +90,7 @@ def test_what_is_malformed_is_answered_and_counted(door: Door) -> None:
 
 
 def test_every_result_is_counted_once_by_what_it_answers_and_who_asked() -> None:
-    door = Door(faculties={3: "async"})
+    door = SimulatedFrontend(faculties={3: "async"})
     registry = CollectorRegistry()
     registry.register(door.metrics)
 
@@ -120,7 +120,7 @@ def test_every_result_is_counted_once_by_what_it_answers_and_who_asked() -> None
     assert (results("DENIED", "other"), results("INVALID", "other"), results("DENIED", "77")) == (1, 1, None)
 
 
-def test_a_number_that_comes_with_another_name_is_told_once_and_counted_each_time(door: Door) -> None:
+def test_a_number_that_comes_with_another_name_is_told_once_and_counted_each_time(door: SimulatedFrontend) -> None:
     """As a faculty does that numbers its programs anew."""
     registry = CollectorRegistry()
     registry.register(door.metrics)
@@ -128,27 +128,27 @@ def test_a_number_that_comes_with_another_name_is_told_once_and_counted_each_tim
     for number, name in enumerate(names):
         door.say(msgpack(SOL._replace(transaction_id=f"t{number}", program=name, classrooms=1, labs=0)))
     door.say(msgpack(SOL._replace(transaction_id="u", program_id=2, program="Física", classrooms=1, labs=0)))
-    assert door.other_names == [OtherName(3, 1, "Sistemas", "Física")]
+    assert door.other_names == [ProgramNameMismatch(3, 1, "Sistemas", "Física")]
     assert registry.get_sample_value("aulario_other_names_total") == 3
 
 
 def test_who_does_not_lead_judges_no_names() -> None:
-    backup = Door("b")
+    backup = SimulatedFrontend("b")
     backup.servers.run(lambda: None)
     backup.take(msgpack(SOL, SOL._replace(program="Física")))
     assert (backup.other_names, backup.metrics.other_names) == ([], 0)
 
 
 def test_refusals_are_counted_by_code() -> None:
-    backup = Door("b")
+    backup = SimulatedFrontend("b")
     backup.take(msgpack(SOL))
     assert backup.metrics.refusals == {"BUSY": 0, "LIMIT_REACHED": 0, "NOT_ACTIVE": 1}
-    primary = Door()
+    primary = SimulatedFrontend()
     primary.say(msgpack(*(SOL._replace(transaction_id=f"t{i}", labs=0, classrooms=1) for i in range(6))))
     assert primary.metrics.refusals == {"BUSY": 1, "LIMIT_REACHED": 0, "NOT_ACTIVE": 0}, "a faculty holds five of nine"
 
 
-def test_the_rooms_of_the_terms_with_most_taken_are_shown_by_state(door: Door) -> None:
+def test_the_rooms_of_the_terms_with_most_taken_are_shown_by_state(door: SimulatedFrontend) -> None:
     registry = CollectorRegistry()
     registry.register(door.metrics)
 
@@ -173,7 +173,7 @@ def test_the_rooms_of_the_terms_with_most_taken_are_shown_by_state(door: Door) -
     assert rooms("new-7", "classroom")["free"] == 13
 
 
-def test_the_terms_of_the_configuration_are_always_shown_and_every_bound(door: Door) -> None:
+def test_the_terms_of_the_configuration_are_always_shown_and_every_bound(door: SimulatedFrontend) -> None:
     registry = CollectorRegistry()
     registry.register(ServerMetrics(door.servers.replica("a"), terms=["2026-1", "2026-2"]))
     asked = [SOL] + [SOL._replace(transaction_id=f"n{i}", term=f"n{i}", classrooms=4) for i in range(TERMS_SHOWN_MAX)]
@@ -193,14 +193,14 @@ def test_the_terms_of_the_configuration_are_always_shown_and_every_bound(door: D
     assert all(ratio is not None for ratio in used.values())
 
 
-def told_of_an_expiry(door: Door) -> tuple[Door, list[Batch]]:
+def told_of_an_expiry(door: SimulatedFrontend) -> tuple[SimulatedFrontend, list[Batch]]:
     """A backup with nothing behind it, and what its primary has committed, the end of a hold included."""
     door.say(msgpack(SOL))
     door.servers.cluster.run_for(2 * HOLD_MS * 1_000)
-    return Door("b"), [batch for one in door.servers.committed for batch in one.batches]
+    return SimulatedFrontend("b"), [batch for one in door.servers.committed for batch in one.batches]
 
 
-def test_what_a_backup_was_not_there_for_is_no_news_to_it(door: Door) -> None:
+def test_what_a_backup_was_not_there_for_is_no_news_to_it(door: SimulatedFrontend) -> None:
     """It is filled anew, or was away: what happened meanwhile raises no alert once more."""
     backup, batches = told_of_an_expiry(door)
     backup.core._replica.started_wall_us = batches[-1].ts_us + 1
@@ -209,7 +209,7 @@ def test_what_a_backup_was_not_there_for_is_no_news_to_it(door: Door) -> None:
 
 
 def test_the_receipt_of_a_repetition_is_had_without_decoding_what_is_around_it(
-    door: Door, monkeypatch: pytest.MonkeyPatch
+    door: SimulatedFrontend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A batch may have a thousand events, and a peer may repeat itself as often as it likes."""
     door.say(msgpack(SOL))
@@ -230,7 +230,7 @@ def test_the_receipt_of_a_repetition_is_had_without_decoding_what_is_around_it(
     assert len(asked) == 1, "one look for all that stand in one batch"
 
 
-def test_an_expiry_is_pushed_to_a_lasting_connection_only(door: Door) -> None:
+def test_an_expiry_is_pushed_to_a_lasting_connection_only(door: SimulatedFrontend) -> None:
     door.say(msgpack(SOL))
     door.say(msgpack(SOL._replace(transaction_id="t2")), pattern="lbb")
     door.work()
@@ -247,7 +247,7 @@ def test_an_expiry_is_pushed_to_a_lasting_connection_only(door: Door) -> None:
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 def test_the_result_of_an_expiry_is_counted_once_whoever_hears_of_it(pattern: str) -> None:
-    door = Door(faculties={3: pattern})
+    door = SimulatedFrontend(faculties={3: pattern})
     for transaction_id in ("t1", "t2"):
         door.say(msgpack(SOL._replace(transaction_id=transaction_id)), pattern=pattern)
         door.work()
@@ -261,14 +261,14 @@ def test_the_result_of_an_expiry_is_counted_once_whoever_hears_of_it(pattern: st
     assert door.metrics.duplicates == 3
 
 
-def test_a_server_that_follows_counts_no_results(door: Door) -> None:
+def test_a_server_that_follows_counts_no_results(door: SimulatedFrontend) -> None:
     backup, batches = told_of_an_expiry(door)
     backup.core.on_committed(batches)
     assert backup.metrics.holds_expired == 1
     assert sum(backup.metrics._results.values()) == 0
 
 
-def test_alerts_are_given_once_they_have_committed(door: Door) -> None:
+def test_alerts_are_given_once_they_have_committed(door: SimulatedFrontend) -> None:
     door.servers.run(door.take, msgpack(SOL._replace(labs=9)))
     door.release()
     assert [(alert.code, alert.term) for alert in door.alerts] == [("LABS_EXHAUSTED", "2026-1")]
@@ -277,7 +277,7 @@ def test_alerts_are_given_once_they_have_committed(door: Door) -> None:
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 @pytest.mark.parametrize("message", [SOL, ACK._replace(faculty_id=3)], ids=["sol", "ack"])
-def test_cp11_a_faculty_speaks_for_no_other(door: Door, pattern: str, message: Reserve | Answer) -> None:
+def test_cp11_a_faculty_speaks_for_no_other(door: SimulatedFrontend, pattern: str, message: Reserve | Answer) -> None:
     before = door.servers.replica("a").node.chain.head
     door.say(msgpack(message), pattern=pattern, faculty_id=4)
     door.work()
@@ -288,7 +288,7 @@ def test_cp11_a_faculty_speaks_for_no_other(door: Door, pattern: str, message: R
     assert door.servers.replica("a").node.chain.head == before
 
 
-def test_cp11_an_answer_that_names_nobody_is_its_connections(door: Door) -> None:
+def test_cp11_an_answer_that_names_nobody_is_its_connections(door: SimulatedFrontend) -> None:
     """Not that of another faculty with a hold of the same id."""
     door.say(msgpack(SOL), faculty_id=3)
     door.say(msgpack(ACK), route=b"other", faculty_id=4)

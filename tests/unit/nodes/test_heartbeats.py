@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from es.replication.instant import ClockReading
-from nodes.replication.beats import Beat, decode_node_beat
-from nodes.replication.heartbeats import ALIVE_US, Heartbeats
+from nodes.replication.beats import ServerHeartbeat, decode_node_beat
+from nodes.replication.heartbeats import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert
 from projections.rooms.machine import NAME
 from tests.unit.nodes.simulated_server import SimulatedServers
@@ -20,8 +20,8 @@ def servers() -> SimulatedServers:
     return SimulatedServers()
 
 
-def heartbeats(servers: SimulatedServers, name: str, *, is_central: bool = True) -> Heartbeats:
-    return Heartbeats(name, ENDPOINT, servers.replica(name), INTERVAL_US, is_central=is_central)
+def heartbeats(servers: SimulatedServers, name: str, *, is_central: bool = True) -> HeartbeatSchedule:
+    return HeartbeatSchedule(name, ENDPOINT, servers.replica(name), INTERVAL_US, is_central=is_central)
 
 
 def later(now: ClockReading, us: int) -> ClockReading:
@@ -31,7 +31,7 @@ def later(now: ClockReading, us: int) -> ClockReading:
 def test_the_active_server_says_that_it_leads(servers: SimulatedServers) -> None:
     node_beat, alive_beat = heartbeats(servers, "a").due(servers.now)
     node = servers.replica("a").node
-    beat = Beat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
+    beat = ServerHeartbeat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
     assert decode_node_beat(node_beat) == beat
     assert alive_beat.startswith(b"HB_ALIVE:PRIMARY ")
 
@@ -59,7 +59,7 @@ def test_a_beat_leaves_every_interval_and_the_older_one_every_second(servers: Si
 
 def test_a_server_that_does_not_lead_beats_less_often(servers: SimulatedServers) -> None:
     replica, now = servers.replica("b"), ClockReading(0, 0)
-    beats = Heartbeats("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
+    beats = HeartbeatSchedule("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
     assert [len(beats.due(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
 
 

@@ -15,7 +15,7 @@ from nodes.config.cluster import one_host
 from nodes.rooms import wire
 from nodes.rooms.clients import in_order
 from nodes.rooms.clients.in_order import ask_in_order
-from nodes.rooms.clients.program_crowd import ASKS_MAX, Wish
+from nodes.rooms.clients.program_crowd import ASKS_MAX, PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
@@ -71,7 +71,7 @@ def sent(
     """What a faculty was asked, and the status of each result. No more is sent after the result of `last`."""
     faculty = Faculty(answer)
     there = replace(one_host(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint)
-    wishes = [Wish(there, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)]
+    wishes = [PendingRequest(there, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)]
     results: dict[str, str] = {}
 
     def on_result(faculty_id: int, res: Res) -> bool:

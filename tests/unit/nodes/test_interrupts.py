@@ -11,7 +11,7 @@ import zmq
 
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import SIGNALS, interruptible, only_while_waiting
-from nodes.rooms.clients.program import TimeLimit, ask
+from nodes.rooms.clients.program import AdaptiveTimeout, ask
 from nodes.rooms.clients.registrar import ask_servers
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from nodes.transport import sockets
@@ -24,7 +24,7 @@ LONG_US = 60_000_000
 
 def ask_a_faculty(context: Context) -> None:
     request = ProgramRequest("Física", 7, 2)
-    ask(principals.faculty(1), NOBODY, request, TimeLimit(LONG_US, LONG_US), context=context, security=OPEN)
+    ask(principals.faculty(1), NOBODY, request, AdaptiveTimeout(LONG_US, LONG_US), context=context, security=OPEN)
 
 
 def ask_a_server(context: Context) -> None:

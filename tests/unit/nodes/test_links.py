@@ -17,7 +17,7 @@ from nodes.config.cluster import one_host
 from nodes.keys import principals
 from nodes.process.loop import Loop
 from nodes.process.loop import drain as sockets_drain
-from nodes.replication.links import Links
+from nodes.replication.links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import OPEN
@@ -59,7 +59,7 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
     context, heard = sockets.context(), Heard()
     loop = Loop(clock=lambda: ClockReading(next(readings), 0))
     authenticator = Authenticator(OPEN, loop, context, NODES_ALONE)
-    links = {name: Links(config, config.server(name), loop, context, authenticator, heard) for name in "ab"}
+    links = {name: PeerLinks(config, config.server(name), loop, context, authenticator, heard) for name in "ab"}
     drained_at: list[int] = []
 
     def drain(socket: sockets.Socket) -> list[list[bytes]]:
@@ -83,7 +83,7 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
 def test_a_follower_of_another_cluster_is_told_nothing(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
     context, loop, heard = sockets.context(), Loop(), Heard()
-    links = Links(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), heard)
+    links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), heard)
     caller = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
 
     def is_told_after(cluster_id: str) -> bool:

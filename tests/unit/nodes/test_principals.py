@@ -4,7 +4,7 @@ import pytest
 
 from nodes.keys import principals
 from nodes.rooms.principals import KINDS, principal, server
-from nodes.transport.roles import HEARTBEATS, REQUESTS, Roles
+from nodes.transport.roles import HEARTBEATS, REQUESTS, RolePermissions
 
 GOOD = (
     "server:a",
@@ -51,4 +51,4 @@ def test_but_not_what_no_application_could_mean(text: str) -> None:
 
 @pytest.mark.parametrize("door", [REQUESTS, HEARTBEATS])
 def test_a_door_of_which_an_application_says_nothing_is_closed(door: str) -> None:
-    assert not Roles(KINDS, {}).admits(door, principal("operator:ana"), server("a"))
+    assert not RolePermissions(KINDS, {}).admits(door, principal("operator:ana"), server("a"))

@@ -20,10 +20,10 @@ from nodes.rooms.clients.program import (
     ATTEMPTS_MAX,
     NOT_LET_IN,
     THERE_WITHIN_US,
-    Asking,
+    AdaptiveTimeout,
     NoAnswer,
     ProgramReply,
-    TimeLimit,
+    RequestRetryState,
     ask,
     draw_request,
 )
@@ -32,7 +32,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
-from nodes.transport.curve import OPEN, Curve
+from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
 from tests.unit.nodes.guarded_door import GuardedDoor
@@ -50,7 +50,7 @@ def context() -> Iterator[Context]:
 
 
 def test_the_time_limit_follows_what_is_measured_within_its_bounds() -> None:
-    limit = TimeLimit(min_us=1_000, max_us=100_000)
+    limit = AdaptiveTimeout(min_us=1_000, max_us=100_000)
     assert limit.us == 100_000
     limit.observe(10_000)
     assert limit.us == 10_000 + 4 * 5_000
@@ -73,7 +73,7 @@ def test_the_time_limit_follows_what_is_measured_within_its_bounds() -> None:
 @pytest.mark.parametrize("bounds", [(0, 1), (2, 1), (-1, 5)])
 def test_a_time_limit_without_sense_is_refused(bounds: tuple[int, int]) -> None:
     with pytest.raises(ValueError, match="min_us"):
-        TimeLimit(*bounds)
+        AdaptiveTimeout(*bounds)
 
 
 def test_a_random_request_stays_in_its_ranges_and_reaches_their_ends() -> None:
@@ -86,7 +86,7 @@ def test_a_random_request_stays_in_its_ranges_and_reaches_their_ends() -> None:
 
 def test_a_program_that_nobody_answers_says_how_to_ask_again(context: Context) -> None:
     silent = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    limit = TimeLimit(min_us=1, max_us=1_000_000)
+    limit = AdaptiveTimeout(min_us=1, max_us=1_000_000)
     limit.observe(200_000)
     assert limit.us < 1_000_000
     reply = ask(
@@ -101,7 +101,7 @@ def test_a_program_that_nobody_answers_says_how_to_ask_again(context: Context) -
 
 def test_a_program_keeps_the_id_it_was_given(context: Context) -> None:
     silent = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    limit = TimeLimit(min_us=1, max_us=600_000)
+    limit = AdaptiveTimeout(min_us=1, max_us=600_000)
     reply = ask(
         FACULTY, sockets.bound_endpoint(silent), REQUEST, limit,
         context=context, security=OPEN, encoding=Encoding.JSON,
@@ -115,7 +115,7 @@ def test_where_nobody_listens_a_program_does_not_wait_for_an_answer(context: Con
     with tcp.socket() as bound:
         bound.bind(("127.0.0.1", 0))  # the port is taken, and nobody listens
         endpoint = f"tcp://127.0.0.1:{bound.getsockname()[1]}"
-        reply = ask(FACULTY, endpoint, REQUEST, TimeLimit(1, LONG_US), context=context, security=OPEN)
+        reply = ask(FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, LONG_US), context=context, security=OPEN)
     assert isinstance(reply, ProgramReply)
     assert (reply.res.transaction_id, reply.res.status, reply.res.code) == ("mine", "UNAVAILABLE", NOT_REACHED)
     assert f"faculty:1 at {endpoint}" in str(reply.res.reason)
@@ -126,7 +126,9 @@ def test_a_program_asks_again_at_once_if_its_faculty_ends_or_says_so(context: Co
     first = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
     endpoint = sockets.bound_endpoint(first)
     with ThreadPoolExecutor(1) as pool:
-        asked = pool.submit(ask, FACULTY, endpoint, REQUEST, TimeLimit(1, LONG_US), context=context, security=OPEN)
+        asked = pool.submit(
+            ask, FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, LONG_US), context=context, security=OPEN
+        )
         first.poll()
         first.close()
         second = sockets.request_router(context, endpoint, OPEN)
@@ -145,7 +147,7 @@ def test_a_program_whose_connection_never_stood_has_asked_nothing(context: Conte
     """Somebody listens and never says who it is: it is waited for to the end."""
     with tcp.create_server(("127.0.0.1", 0)) as frozen:
         endpoint = f"tcp://127.0.0.1:{frozen.getsockname()[1]}"
-        limit = TimeLimit(1, 2 * THERE_WITHIN_US)
+        limit = AdaptiveTimeout(1, 2 * THERE_WITHIN_US)
         reply = ask(FACULTY, endpoint, REQUEST, limit, context=context, security=OPEN)
     assert isinstance(reply, ProgramReply)
     assert (reply.res.status, reply.res.code, reply.attempts) == ("UNAVAILABLE", NOT_REACHED, ATTEMPTS_MAX)
@@ -159,27 +161,31 @@ DENIED = Res("mine", "DENIED", "NOT_ENOUGH_ROOMS", "full")
 UNAVAILABLE = Res("mine", "UNAVAILABLE", "BUSY", "too many")
 
 
-def answered(asking: Asking, res: Res, now_us: int = 0) -> Res | None:
+def answered(asking: RequestRetryState, res: Res, now_us: int = 0) -> Res | None:
     reply = asking.on_payload(wire.encode(res, Encoding.MSGPACK), now_us)
     return None if reply is None else reply.res
 
 
 def test_attempts_share_the_limit_and_the_payload() -> None:
-    asking = Asking(REQUEST, TimeLimit(1, 3_000), 100)
+    asking = RequestRetryState(REQUEST, AdaptiveTimeout(1, 3_000), 100)
     assert [asking.next_attempt() for _ in range(ATTEMPTS_MAX + 1)] == [1_100, 2_100, 3_100, None]
     assert wire.decode_program_request(asking.payload) == (REQUEST, Encoding.MSGPACK)
 
 
 def test_a_request_without_an_id_gets_one_for_all_its_attempts() -> None:
-    asking = Asking(REQUEST._replace(transaction_id=None), TimeLimit(), 0)
+    asking = RequestRetryState(REQUEST._replace(transaction_id=None), AdaptiveTimeout(), 0)
     request, _ = wire.decode_program_request(asking.payload)
     assert isinstance(request, ProgramRequest)
-    assert request.transaction_id == asking.transaction_id != Asking(REQUEST, TimeLimit(), 0).transaction_id
+    assert (
+        request.transaction_id
+        == asking.transaction_id
+        != RequestRetryState(REQUEST, AdaptiveTimeout(), 0).transaction_id
+    )
 
 
 def test_the_limit_learns_from_the_answer() -> None:
-    limit = TimeLimit(min_us=1, max_us=3_000)
-    asking = Asking(REQUEST, limit, 100)
+    limit = AdaptiveTimeout(min_us=1, max_us=3_000)
+    asking = RequestRetryState(REQUEST, limit, 100)
     asking.next_attempt()
     reply = asking.on_payload(wire.encode(DENIED, Encoding.JSON), 150)
     assert reply is not None
@@ -187,7 +193,7 @@ def test_the_limit_learns_from_the_answer() -> None:
 
 
 def test_what_is_said_of_another_transaction_is_no_answer() -> None:
-    asking = Asking(REQUEST, TimeLimit(), 0)
+    asking = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
     asking.next_attempt()
     assert answered(asking, DENIED._replace(transaction_id="another")) is None
     assert asking.on_payload(b"", 0) is None
@@ -195,7 +201,7 @@ def test_what_is_said_of_another_transaction_is_no_answer() -> None:
 
 
 def test_unavailable_counts_only_if_it_speaks_for_every_attempt() -> None:
-    asking = Asking(REQUEST, TimeLimit(), 0)
+    asking = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
     asking.next_attempt()
     assert answered(asking, UNAVAILABLE) == UNAVAILABLE
     asking.next_attempt()
@@ -227,8 +233,8 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def asked_of(endpoint: str, keys: Path, context: Context) -> ProgramReply | NoAnswer:
-    security = Curve(keys, PROGRAM, ())
-    return ask(FACULTY, endpoint, REQUEST, TimeLimit(1, 60_000_000), context=context, security=security)
+    security = CurveSecurity(keys, PROGRAM, ())
+    return ask(FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, 60_000_000), context=context, security=security)
 
 
 @pytest.mark.usefixtures("quick")
@@ -264,7 +270,12 @@ def test_a_faculty_that_stands_still_or_is_another_refuses_nobody(context: Conte
     with tcp.create_server(("127.0.0.1", 0)) as frozen:
         for endpoint in (f"tcp://127.0.0.1:{frozen.getsockname()[1]}", other.endpoint):
             attempted = attempt(
-                FACULTY, endpoint, b"x", read_clock().boot_us + 600_000, context, Curve(tmp_path / "keys", PROGRAM, ())
+                FACULTY,
+                endpoint,
+                b"x",
+                read_clock().boot_us + 600_000,
+                context,
+                CurveSecurity(tmp_path / "keys", PROGRAM, ()),
             )
             assert attempted[0] is None
             assert not attempted.was_let_in and not attempted.is_refused
@@ -275,7 +286,7 @@ def test_a_faculty_that_stands_still_or_is_another_refuses_nobody(context: Conte
 def test_an_attempt_that_was_let_in_is_not_refused_if_it_is_not_answered(context: Context, tmp_path: Path) -> None:
     faculty = Faculty(tmp_path, FACULTY, PROGRAM)
     faculty._door.send = lambda *said: None  # type: ignore[method-assign]
-    security = Curve(tmp_path, PROGRAM, ())
+    security = CurveSecurity(tmp_path, PROGRAM, ())
     attempted = attempt(FACULTY, faculty.endpoint, b"x", read_clock().boot_us + 300_000, context, security)
     faculty.close()
     assert (attempted.answer, attempted.was_let_in, attempted.is_refused) == (None, True, False)

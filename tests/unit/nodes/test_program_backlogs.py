@@ -9,18 +9,18 @@ from itertools import count
 import pytest
 
 from es.replication.instant import ClockReading
-from nodes.config.cluster import Limits
-from nodes.replication.beats import Beat
+from nodes.config.cluster import RateLimits
+from nodes.replication.beats import ServerHeartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore, FacultySettings
-from nodes.rooms.faculty.effects import AnswerProgram, Effect, Submit
+from nodes.rooms.faculty.effects import AnswerProgram, Effect, SubmitToServer
 from nodes.rooms.faculty.program_backlogs import (
     BACKLOG_FULL,
     TURN_REQUESTS_MAX,
     UNDER_WAY_MAX,
     WAIT_US_MAX,
-    ProgramBacklogs,
-    Route,
+    ProgramQueues,
+    ReplyRoute,
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -29,20 +29,20 @@ from nodes.transport.encoding import Encoding
 
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555"}
 NOW = ClockReading(0, 0)
-GENEROUS = Limits(in_flight_max=IN_FLIGHT_MAX)
+GENEROUS = RateLimits(in_flight_max=IN_FLIGHT_MAX)
 
 
 class Programs:
     """Programs in front of one faculty that follows a server which has not answered yet."""
 
-    def __init__(self, limits: Limits = GENEROUS, pattern: str = "async") -> None:
+    def __init__(self, limits: RateLimits = GENEROUS, pattern: str = "async") -> None:
         drawn = count()
         settings = FacultySettings(3, "Ingeniería", "2026-1", ENDPOINTS, 10**6, 10**7, 10**6)
         self.core = FacultyCore(settings, ProgramRegistry({"Sistemas": 1}), lambda: f"drawn-{next(drawn)}")
-        self.core.on_beat(Beat("a", "primary", 1, 0, True, ENDPOINTS["a"], ("a",)), NOW)
+        self.core.on_beat(ServerHeartbeat("a", "primary", 1, 0, True, ENDPOINTS["a"], ("a",)), NOW)
         self.ignored = Counter({BACKLOG_FULL: 0, "not_encoded": 0})
         self.revoked: set[bytes] = set()
-        self.backlogs: ProgramBacklogs[bytes] = ProgramBacklogs(
+        self.backlogs: ProgramQueues[bytes] = ProgramQueues(
             self.core, limits, self.ignored, lambda session: session in self.revoked, pattern
         )
         self.now = NOW
@@ -74,9 +74,9 @@ class Programs:
     def carry_out(self, effects: list[Effect]) -> None:
         for effect in effects:
             match effect:
-                case Submit(transaction_id):
+                case SubmitToServer(transaction_id):
                     self.submitted.append(transaction_id)
-                case AnswerProgram(Route() as route, res):
+                case AnswerProgram(ReplyRoute() as route, res):
                     self.answers.append((route.identity, res))
                     self.backlogs.on_answered(route)
 
@@ -109,7 +109,7 @@ def test_what_a_server_has_no_room_for_is_told_busy_in_the_end(pattern: str) -> 
 
 
 def test_who_was_answered_has_room_again() -> None:
-    programs = Programs(Limits(in_flight_max=2))
+    programs = Programs(RateLimits(in_flight_max=2))
     programs.ask("a", "t1", "t2", "t3")
     programs.turns()
     assert programs.backlogs.queues.next_turn_us is not None, "one waits"
@@ -148,7 +148,7 @@ def test_nothing_is_done_of_what_waits_of_a_key_that_was_revoked(programs: Progr
 
 
 def test_what_is_malformed_is_answered_even_beyond_the_share() -> None:
-    programs = Programs(Limits(in_flight_max=1))
+    programs = Programs(RateLimits(in_flight_max=1))
     programs.ask("a", "t1")
     programs.come("a", b"{}")
     programs.come("a", b"\xc1")

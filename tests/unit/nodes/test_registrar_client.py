@@ -16,10 +16,10 @@ from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.program import NOT_LET_IN
-from nodes.rooms.clients.registrar import NOT_REACHED, ROUND_US, NoReply, Reply, ask_servers
-from nodes.rooms.wire.schema import Closed, CloseRequest, Receipt, ReleaseRequest, Res
+from nodes.rooms.clients.registrar import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
+from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
 from nodes.transport import roles, sockets
-from nodes.transport.curve import OPEN, Curve
+from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
 from tests.unit.nodes.guarded_door import GuardedDoor
@@ -28,7 +28,7 @@ RELEASE = ReleaseRequest("t1", 3, "gotera")
 CLOSE = CloseRequest("q1", "2025-2")
 RECEIPT = Receipt(2, 9, "ab" * 32, 2)
 RELEASED = Res("t1", "CANCELED", "RELEASED", "the rooms were given back", receipt=RECEIPT)
-CLOSED = Closed("q1", "2025-2", 7, 2, 1, RECEIPT)
+CLOSED = TermClosedReply("q1", "2025-2", 7, 2, 1, RECEIPT)
 BACKUP = Res("t1", "UNAVAILABLE", "NOT_ACTIVE", "not the active one")
 BUSY = Res("t1", "UNAVAILABLE", "BUSY", "too many")
 IN_THE_END: list[list[Any]] = [[RELEASED], [BACKUP, RELEASED], [BUSY, b"\xc1", RELEASED], [None, RELEASED]]
@@ -43,7 +43,7 @@ def context() -> Iterator[Context]:
 
 
 @contextmanager
-def servers(**scripts: list[Res | Closed | bytes | None]) -> Iterator[dict[str, str]]:
+def servers(**scripts: list[Res | TermClosedReply | bytes | None]) -> Iterator[dict[str, str]]:
     """Endpoints by name. Each server says what its script has, the last of it for ever; None: nothing."""
     context = sockets.context()
     routers = {name: sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) for name in scripts}
@@ -79,7 +79,7 @@ def servers(**scripts: list[Res | Closed | bytes | None]) -> Iterator[dict[str, 
 
 def ask(
     context: Context, endpoints: dict[str, str], request: ReleaseRequest | CloseRequest, within_us: int
-) -> Reply | NoReply:
+) -> ServerReply | NoReply:
     return ask_servers(endpoints, request, within_us, context=context, security=OPEN)
 
 
@@ -89,14 +89,14 @@ def test_whoever_leads_is_asked_until_it_answers(context: Context, leader: str, 
     other = "b" if leader == "a" else "a"
     with servers(**{leader: list(script), other: [BACKUP]}) as endpoints:
         reply = ask(context, endpoints, RELEASE, LONG_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == RELEASED
 
 
 def test_a_server_that_is_gone_does_not_matter_to_who_has_an_answer(context: Context) -> None:
     with servers(a=[None], b=[BACKUP._replace(transaction_id="q1"), CLOSED]) as endpoints:
         reply = ask(context, endpoints, CLOSE, LONG_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == CLOSED
 
 
@@ -104,14 +104,14 @@ def test_what_is_refused_is_an_answer(context: Context) -> None:
     refused = Res("t1", "INVALID", "UNKNOWN_TRANSACTION", "never heard of")
     with servers(a=[BACKUP], b=[refused]) as endpoints:
         reply = ask(context, endpoints, RELEASE, LONG_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == refused
 
 
 def test_if_every_server_turns_it_away_each_time_nothing_was_done(context: Context) -> None:
     with servers(a=[BACKUP], b=[BUSY]) as endpoints:
         reply = ask(context, endpoints, RELEASE, SHORT_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer in (BACKUP, BUSY)
 
 
@@ -126,7 +126,7 @@ def test_what_has_no_time_to_be_answered_is_not_asked(context: Context) -> None:
     """That would leave a doubt about what is known: nothing was done."""
     with servers(a=[BACKUP, None]) as endpoints:
         reply = ask(context, endpoints, RELEASE, ROUND_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == BACKUP
 
 
@@ -142,7 +142,7 @@ def test_a_server_that_is_not_there_leaves_no_doubt(context: Context) -> None:
     with servers(a=[BACKUP]) as endpoints, tcp.create_server(("127.0.0.1", 0)) as mute:
         nobody = f"tcp://127.0.0.1:{mute.getsockname()[1]}"
         reply = ask(context, {**endpoints, "b": nobody}, RELEASE, SHORT_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == BACKUP
 
 
@@ -150,7 +150,7 @@ def test_where_no_server_was_ever_reached_nothing_was_asked(context: Context) ->
     with tcp.create_server(("127.0.0.1", 0)) as mute:
         endpoints = {name: f"tcp://127.0.0.1:{mute.getsockname()[1]}" for name in "ab"}
         reply = ask(context, endpoints, RELEASE, SHORT_US)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_REACHED)
     assert reply.answer.reason is not None
@@ -162,7 +162,7 @@ def test_that_nothing_listens_is_known_as_soon_as_for_a_program(context: Context
         closed_port.bind(("127.0.0.1", 0))
         endpoint = f"tcp://127.0.0.1:{closed_port.getsockname()[1]}"
         reply = ask(context, {"a": endpoint, "b": endpoint}, RELEASE, LONG_US)
-    assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
+    assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)
     assert reply.answer.code == NOT_REACHED
     assert reply.elapsed_us < LONG_US - 2 * ROUND_US, "nobody waited for the end"
 
@@ -204,8 +204,8 @@ def let_in(directory: Path, server: str) -> None:
     save_allowed(directory / server, load_secret(directory, OPERATOR).public)
 
 
-def ask_guarded(context: Context, directory: Path, endpoints: dict[str, str], within_us: int) -> Reply | NoReply:
-    return ask_servers(endpoints, RELEASE, within_us, context=context, security=Curve(directory, OPERATOR, ()))
+def ask_guarded(context: Context, directory: Path, endpoints: dict[str, str], within_us: int) -> ServerReply | NoReply:
+    return ask_servers(endpoints, RELEASE, within_us, context=context, security=CurveSecurity(directory, OPERATOR, ()))
 
 
 @pytest.fixture
@@ -222,7 +222,7 @@ def test_a_key_that_no_server_lets_in_is_known_to_have_asked_nothing_long_before
         endpoints = {name: server.endpoint for name, server in there.items()}
         reply = ask_guarded(context, tmp_path, endpoints, LONG_US)
         assert [server.asked for server in there.values()] == [0, 0]
-    assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
+    assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_LET_IN)
     assert reply.answer.reason == (
         f"server:a at {endpoints['a']} and server:b at {endpoints['b']} rejected this client's key; "
@@ -239,7 +239,7 @@ def test_a_server_that_lets_the_key_in_is_asked_until_it_leads_whoever_refuses_i
     with guarded(tmp_path, "b", a=[RELEASED], b=[*[BACKUP] * 20, RELEASED]) as there:
         reply = ask_guarded(context, tmp_path, {name: one.endpoint for name, one in there.items()}, LONG_US)
         assert (there["a"].asked, there["b"].asked) == (0, 21)
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == RELEASED
 
 
@@ -250,7 +250,7 @@ def test_if_the_server_that_lets_the_key_in_does_not_lead_who_refused_it_is_said
     with guarded(tmp_path, "b", a=[RELEASED], b=[BACKUP]) as there:
         reply = ask_guarded(context, tmp_path, {name: one.endpoint for name, one in there.items()}, SHORT_US)
         assert there["b"].asked
-    assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
+    assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_LET_IN)
     assert reply.answer.reason == f"server:a at {there['a'].endpoint} rejected this client's key; nothing was changed"
 
@@ -261,7 +261,7 @@ def test_where_the_other_server_is_not_there_a_refusal_is_said_in_the_end(contex
     with guarded(tmp_path, a=[RELEASED]) as there, tcp.create_server(("127.0.0.1", 0)) as mute:
         endpoints = {"a": there["a"].endpoint, "b": f"tcp://127.0.0.1:{mute.getsockname()[1]}"}
         reply = ask_guarded(context, tmp_path, endpoints, SHORT_US)
-    assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
+    assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)
     assert (reply.answer.code, "server:b" in str(reply.answer.reason)) == (NOT_LET_IN, False)
 
 
@@ -274,7 +274,7 @@ def test_a_key_that_is_let_in_meanwhile_asks(context: Context, tmp_path: Path, m
         reply = ask_guarded(context, tmp_path, {"a": there["a"].endpoint}, LONG_US)
         lets_in.join()
         assert there["a"].asked == 1
-    assert isinstance(reply, Reply)
+    assert isinstance(reply, ServerReply)
     assert reply.answer == RELEASED
 
 
@@ -284,5 +284,5 @@ def test_a_server_whose_key_is_another_one_than_here_was_not_asked(context: Cont
         save_allowed(tmp_path, new_keys(principals.server("a"), "2026-02-28T12:00:00Z").public)
         reply = ask_guarded(context, tmp_path, {"a": there["a"].endpoint}, SHORT_US)
         assert there["a"].asked == 0
-    assert isinstance(reply, Reply) and isinstance(reply.answer, Res)
+    assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_REACHED)

@@ -20,7 +20,7 @@ from nodes.process.errors import BindFailed
 from nodes.process.loop import Loop
 from nodes.replication.datadir import initialise
 from nodes.replication.server import Server
-from nodes.replication.snapshots.server import Snapshots
+from nodes.replication.snapshots.server import SnapshotManager
 from nodes.replication.witness import WitnessShell
 from nodes.rooms import principals
 from nodes.rooms.cluster_keys import ensure_keys
@@ -91,7 +91,7 @@ class Running(NamedTuple):
 def _server(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:
     own, keys = config.server("a"), SigningKeys(config.keys, "a")
     rooms = application(config, own)
-    snapshots = Snapshots(config, own, rooms, keys)
+    snapshots = SnapshotManager(config, own, rooms, keys)
     return Server(config, own, snapshots.open_log(), rooms, snapshots, keys, loop, context, authenticator)
 
 

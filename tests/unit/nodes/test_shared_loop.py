@@ -10,14 +10,14 @@ import pytest
 from es.replication.instant import ClockReading
 from nodes.process.logs import add_log_node
 from nodes.process.loop import Loop, read_clock
-from nodes.process.shared_loop import LoopPart, SharedLoopParticipant
+from nodes.process.shared_loop import SharedLoopParticipant, SharedLoopView
 
 
 class Member:
     """Reads a pipe, and notes its turns."""
 
     def __init__(self, loop: Loop, name: str) -> None:
-        self.part = LoopPart(loop, name)
+        self.part = SharedLoopView(loop, name)
         self.due_us: int | None = None
         self.turns: list[ClockReading] = []
         self.names: list[str] = []

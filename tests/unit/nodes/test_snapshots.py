@@ -28,8 +28,8 @@ from nodes.keys.cluster_keys import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.process import Job
-from nodes.replication.snapshots.server import EVENTS, Snapshots
+from nodes.replication.snapshots.process import SnapshotJob
+from nodes.replication.snapshots.server import EVENTS, SnapshotManager
 from tests.process.ledger_server import ROLES, LedgerFront
 from tests.unit.nodes.signers import give_keys
 from tests.unit.ops.command import REPOSITORY
@@ -64,8 +64,8 @@ def config(tmp_path: Path) -> ClusterConfig:
     return config
 
 
-def snapshots_of(config: ClusterConfig) -> Snapshots:
-    return Snapshots(config, config.server("a"), APPLICATION, SigningKeys(config.keys, "a"))
+def snapshots_of(config: ClusterConfig) -> SnapshotManager:
+    return SnapshotManager(config, config.server("a"), APPLICATION, SigningKeys(config.keys, "a"))
 
 
 @pytest.fixture
@@ -105,7 +105,7 @@ def test_snapshots_are_written_by_a_process_once_there_is_enough_new(config: Clu
 
 def test_a_server_with_a_new_key_has_snapshots_written_at_once(config: ClusterConfig, log: LmdbLog) -> None:
     keys = SigningKeys(config.keys, "a")
-    snapshots = Snapshots(config, config.server("a"), APPLICATION, keys)
+    snapshots = SnapshotManager(config, config.server("a"), APPLICATION, keys)
     rotate_keys(config.keys, principals.server("a"), keep_old=False)
     assert keys.refresh()
     snapshots.on_turn(ClockReading(1, 1), CREDITS)
@@ -180,7 +180,7 @@ class ForgetfulLedger(Ledger):
 
 def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: ClusterConfig) -> None:
     files, state = SnapshotFiles(config.server("a").data, ()), Fold([ForgetfulLedger()])
-    job = pickle.dumps(Job(files, [state], None, os.getpid()))
+    job = pickle.dumps(SnapshotJob(files, [state], None, os.getpid()))
     command = sys.executable, "-m", "nodes.replication.snapshots.process"
     done = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
     assert done.returncode == 1
@@ -199,6 +199,6 @@ class EarlierLedger(Ledger):
 
 def test_an_application_that_cannot_be_restored_starts_from_its_log(config: ClusterConfig) -> None:
     application = Application(EarlierLedger(), LedgerFront, ROLES)
-    snapshots = Snapshots(config, config.server("a"), application, SigningKeys(config.keys, "a"))
+    snapshots = SnapshotManager(config, config.server("a"), application, SigningKeys(config.keys, "a"))
     with closing(snapshots.open_log()) as log:
         assert snapshots.state(log).seq == 0

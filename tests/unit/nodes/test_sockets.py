@@ -16,18 +16,18 @@ from nodes.keys.principals import Principal
 from nodes.process.errors import BindFailed
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
-from nodes.transport.sockets import Context, Security, Socket
+from nodes.transport.sockets import Context, Socket, SocketSecurity
 
 ANYWHERE = "tcp://127.0.0.1:*"
 Maker = Callable[[Context, str], Socket]
 
 
-def binder(make: Callable[[Context, str, Security], Socket]) -> Maker:
+def binder(make: Callable[[Context, str, SocketSecurity], Socket]) -> Maker:
     """Without security."""
     return update_wrapper(lambda context, endpoint: make(context, endpoint, OPEN), make)
 
 
-def connector(make: Callable[[Context, str, Principal, Security], Socket]) -> Maker:
+def connector(make: Callable[[Context, str, Principal, SocketSecurity], Socket]) -> Maker:
     """Without security, and therefore to anybody."""
     return update_wrapper(lambda context, endpoint: make(context, endpoint, ANYBODY, OPEN), make)
 

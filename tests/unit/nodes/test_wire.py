@@ -10,7 +10,16 @@ import pytest
 
 from nodes.rooms import wire
 from nodes.rooms.server.jobs import pack, tagged, unpack, untagged
-from nodes.rooms.wire.schema import Closed, CloseRequest, Dropped, Invalid, ProgramRequest, Receipt, ReleaseRequest, Res
+from nodes.rooms.wire.schema import (
+    CloseRequest,
+    DroppedMessage,
+    InvalidMessage,
+    ProgramRequest,
+    Receipt,
+    ReleaseRequest,
+    Res,
+    TermClosedReply,
+)
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, join
 from projections.rooms.commands import Answer, Proposal, Reserve, Result, TermResult
 from projections.rooms.fields import spoken
@@ -66,7 +75,7 @@ def test_lib_and_cie_are_what_they_ask_for(write: Any) -> None:
 
 @both
 def test_cer_and_res_answer_a_closing_and_a_res_refuses_it(write: Any) -> None:
-    closed = Closed("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
+    closed = TermClosedReply("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
     assert wire.decode_closing(write(CER)).messages == [closed]
     assert wire.answer_to_closing("q1", TermResult("2025-2", "ACCEPTED", None, None, 2_000, 60, 1), closed[5]) == closed
     refused = Res("q1", "INVALID", "UNKNOWN_TERM", "no such term")
@@ -79,7 +88,7 @@ def test_cer_and_res_answer_a_closing_and_a_res_refuses_it(write: Any) -> None:
 @both
 def test_a_cer_is_said_to_nobody_who_asked_for_rooms(write: Any) -> None:
     [invalid] = wire.decode_answers(write(CER)).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "tipo"
 
 
@@ -139,7 +148,7 @@ def test_unknown_fields_are_ignored(write: Any) -> None:
 )
 def test_a_bad_field_of_a_sol_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
     [invalid] = wire.decode_requests(write(changed(SOL, **changes))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("t1", field)
     res = invalid.as_res()
     assert (res.status, res.code) == ("INVALID", "BAD_FIELD")
@@ -159,7 +168,7 @@ def test_the_deepest_nesting_allowed_is_four(write: Any) -> None:
 )
 def test_a_bad_field_of_an_ack_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
     [invalid] = wire.decode_requests(write(changed(ACK, **changes))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
@@ -185,7 +194,7 @@ def test_a_bad_field_of_a_lib_or_a_cie_is_named(
     write: Any, fields: dict[str, Any], changes: dict[str, Any], field: str
 ) -> None:
     [invalid] = wire.decode_requests(write(changed(fields, **changes))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == (fields["transaction_id"], field)
 
 
@@ -197,7 +206,7 @@ def test_a_bad_field_of_a_lib_or_a_cie_is_named(
 )  # fmt: skip
 def test_a_bad_field_of_a_cer_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
     [invalid] = wire.decode_closing(write(changed(CER, **changes))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
@@ -205,13 +214,13 @@ def test_a_bad_field_of_a_cer_is_named(write: Any, changes: dict[str, Any], fiel
 @pytest.mark.parametrize("transaction_id", [..., None, "", 7, "x" * 201, ["t"]])
 def test_without_a_readable_transaction_id_it_is_dropped(write: Any, transaction_id: Any) -> None:
     decoded = wire.decode_requests(write(changed(SOL, transaction_id=transaction_id)))
-    assert decoded.messages == [Dropped("no_transaction_id")]
+    assert decoded.messages == [DroppedMessage("no_transaction_id")]
 
 
 @both
 def test_what_is_no_map_is_dropped_alone(write: Any) -> None:
     decoded = wire.decode_requests(write([SOL, 7, "x", None, ACK]))
-    assert decoded.messages == [RESERVE, *[Dropped("not_a_map")] * 3, Answer("t1", 3, True)]
+    assert decoded.messages == [RESERVE, *[DroppedMessage("not_a_map")] * 3, Answer("t1", 3, True)]
 
 
 def test_a_key_that_occurs_twice_is_refused_in_both_encodings() -> None:
@@ -221,32 +230,32 @@ def test_a_key_that_occurs_twice_is_refused_in_both_encodings() -> None:
     for fields, key in ((LIB, "faculty_id"), (CIE, "semester")):
         twice = (json.dumps(fields)[:-1] + f', "{key}": "2026-1"}}').encode()
         assert wire.decode_requests(twice).messages == [
-            Invalid(fields["transaction_id"], "message", "a key occurs twice")
+            InvalidMessage(fields["transaction_id"], "message", "a key occurs twice")
         ]
     for payload in (twice_json.encode(), twice_msgpack):
-        assert wire.decode_requests(payload).messages == [Invalid("t1", "message", "a key occurs twice")]
+        assert wire.decode_requests(payload).messages == [InvalidMessage("t1", "message", "a key occurs twice")]
     nested = json.dumps(SOL)[:-1] + ', "nota": {"a": 1, "a": 2}}'
     [invalid] = wire.decode_requests(nested.encode()).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "nota"
 
 
 def test_no_number_is_not_a_number() -> None:
     [answered] = wire.decode_requests(json.dumps(changed(SOL, nota=float("nan"))).encode()).messages
-    assert isinstance(answered, Invalid)
+    assert isinstance(answered, InvalidMessage)
     assert "NaN" in answered.reason
     [invalid] = wire.decode_requests(msgpack.packb(changed(SOL, nota=float("nan")))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "nota"
     [invalid] = wire.decode_requests(msgpack.packb(changed(SOL, salones=float("inf")))).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "salones"
 
 
 def test_half_a_surrogate_pair_is_no_text() -> None:
     payload = json.dumps(SOL).replace("Sistemas", "Sis\\ud800temas").encode()
     [invalid] = wire.decode_requests(payload).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "programa"
     escaped = json.dumps(changed(SOL, programa="🏫é")).encode()
     assert b"\\ud83c" in escaped
@@ -257,11 +266,11 @@ def test_half_a_surrogate_pair_is_no_text() -> None:
 def test_half_a_surrogate_pair_in_a_key_is_answered_with_text(value: str) -> None:
     payload = (json.dumps(SOL)[:-1] + ',"\\ud800":' + value + "}").encode()
     [invalid] = wire.decode_requests(payload).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     [answered] = wire.decode_answers(wire.encode(invalid.as_res(), Encoding.JSON)).messages
     assert answered == invalid.as_res()
     program, encoding = wire.decode_program_request(payload)
-    assert isinstance(program, Invalid)
+    assert isinstance(program, InvalidMessage)
     assert wire.decode_answers(wire.encode(program.as_res(), encoding)).messages == [program.as_res()]
 
 
@@ -270,34 +279,34 @@ def test_a_text_that_is_too_long_is_no_text_whatever_is_in_it(where: str) -> Non
     for text in ("x" * 201, "x" * 200 + "\\ud800", "\\ud800" * 201):
         payload = (json.dumps(SOL)[:-1] + ',"note":' + where % text + "}").encode()
         [invalid] = wire.decode_requests(payload).messages
-        assert isinstance(invalid, Invalid) and invalid.field == "note"
+        assert isinstance(invalid, InvalidMessage) and invalid.field == "note"
 
 
 def test_half_a_surrogate_pair_is_no_room() -> None:
     proposal = wire.encode(PROPOSAL, Encoding.JSON).decode()
     room = PROPOSAL.classrooms[0]
     [invalid] = wire.decode_answers(proposal.replace(room, "\\ud800").encode()).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "aulas"
 
 
 @pytest.mark.parametrize("payload", [b"[]", b"\x90", b"\xdc\x00\x00"])
 def test_an_empty_array_is_dropped_and_has_a_reason(payload: bytes) -> None:
-    assert wire.decode_requests(payload).messages == [Dropped("not_a_map")]
-    assert wire.decode_program_request(payload)[0] == Dropped("not_a_map")
+    assert wire.decode_requests(payload).messages == [DroppedMessage("not_a_map")]
+    assert wire.decode_program_request(payload)[0] == DroppedMessage("not_a_map")
 
 
 @both
 def test_a_refusal_keeps_to_the_limits_itself(write: Any) -> None:
     [invalid] = wire.decode_requests(write({**SOL, "x" * 200: "y" * 201})).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert wire.decode_answers(wire.encode(invalid.as_res(), Encoding.MSGPACK)).messages == [invalid.as_res()]
 
 
 @both
 def test_of_two_wrong_fields_the_first_is_named(write: Any) -> None:
     [invalid] = wire.decode_requests(write({**SOL, **dict.fromkeys(("q", "f", "z", "a"), "y" * 201)})).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "q"
 
 
@@ -309,7 +318,7 @@ def test_of_two_wrong_fields_the_first_is_named(write: Any) -> None:
 )
 def test_what_breaks_a_structural_limit_is_answered_if_its_id_can_be_read(write: Any, note: Any, sentence: str) -> None:
     [invalid] = wire.decode_requests(write({"nota": note, **SOL})).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("t1", "message")
     assert sentence in invalid.reason
 
@@ -337,7 +346,7 @@ def test_what_breaks_a_structural_limit_is_answered_if_its_id_can_be_read(write:
     ],
 )
 def test_what_cannot_be_answered_is_dropped_with_a_reason(payload: bytes, why: str) -> None:
-    assert wire.decode_requests(payload).messages == [Dropped(why)]
+    assert wire.decode_requests(payload).messages == [DroppedMessage(why)]
     assert why in wire.WHYS
 
 
@@ -389,7 +398,7 @@ def test_an_answer_whose_counts_contradict_its_lists_is_refused() -> None:
         fields = json.loads(wire.encode(message, Encoding.JSON))
         fields["aulas"].append("C9")
         [invalid] = wire.decode_answers(json.dumps(fields).encode()).messages
-        assert isinstance(invalid, Invalid)
+        assert isinstance(invalid, InvalidMessage)
         assert invalid.field == "salones_propuestos"
 
 
@@ -408,7 +417,7 @@ def test_an_answer_whose_counts_contradict_its_lists_is_refused() -> None:
 def test_a_malformed_res_is_refused(spoil: dict[str, Any]) -> None:
     fields = json.loads(wire.encode(ACCEPTED, Encoding.JSON)) | spoil
     [invalid] = wire.decode_answers(json.dumps(fields).encode()).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
 
 
 def test_a_result_of_the_application_becomes_a_res() -> None:
@@ -447,7 +456,7 @@ def test_a_program_request_needs_neither_term_nor_id(write: Any) -> None:
 def test_a_bad_program_request_names_its_field(write: Any, changes: dict[str, Any], field: str) -> None:
     asked = changed({"programa": "Sistemas", "salones": 7, "laboratorios": 2}, **changes)
     invalid, _ = wire.decode_program_request(write(asked))
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
@@ -468,19 +477,21 @@ def test_a_name_that_deceives_is_refused_with_what_is_wrong_with_it(
 ) -> None:
     asked = {"programa": "Sistemas", "salones": 7, "laboratorios": 2} | {name: text}
     invalid, _ = wire.decode_program_request(write(asked))
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == name
     assert sentence in (invalid.as_res().reason or "")
 
 
 @both
 def test_a_program_sends_no_arrays(write: Any) -> None:
-    assert wire.decode_program_request(write([]))[0] == Dropped("not_a_map")
+    assert wire.decode_program_request(write([]))[0] == DroppedMessage("not_a_map")
     asked = {"programa": "Sistemas", "salones": 7, "laboratorios": 2, "transaction_id": "t9"}
     for one in (asked, changed(asked, salones="x")):
-        assert wire.decode_program_request(write([one]))[0] == Invalid("t9", "message", "must be one map, not an array")
+        assert wire.decode_program_request(write([one]))[0] == InvalidMessage(
+            "t9", "message", "must be one map, not an array"
+        )
     for several in ([asked, asked], [7], [changed(asked, transaction_id=...)]):
-        assert wire.decode_program_request(write(several))[0] == Dropped("not_a_map")
+        assert wire.decode_program_request(write(several))[0] == DroppedMessage("not_a_map")
 
 
 @both
@@ -488,7 +499,7 @@ def test_what_is_longer_than_a_programs_request_may_be_is_not_even_read(write: A
     long = write([{"programa": "x" * 100}] * 1_000)
     monkeypatch.setattr(wire, "parse", None)
     refused, _ = wire.decode_program_request(long)
-    assert refused == Dropped("too_long")
+    assert refused == DroppedMessage("too_long")
 
 
 MANY_KEYS = {f"k{i}": i for i in range(200)}
@@ -510,7 +521,7 @@ MANY_KEYS = {f"k{i}": i for i in range(200)}
 )
 def test_a_broken_message_is_answered_under_its_own_id(payload: bytes, transaction_id: str) -> None:
     for decoded in (wire.decode_requests(payload).messages[0], wire.decode_program_request(payload)[0]):
-        assert isinstance(decoded, Invalid)
+        assert isinstance(decoded, InvalidMessage)
         assert (decoded.transaction_id, decoded.field) == (transaction_id, "message")
 
 
@@ -533,13 +544,13 @@ def test_a_broken_message_is_answered_under_its_own_id(payload: bytes, transacti
 )
 def test_what_is_no_id_of_a_broken_message_is_not_echoed(payload: bytes) -> None:
     [dropped] = wire.decode_requests(payload).messages
-    assert dropped in (Dropped("not_encoded"), Dropped("too_long"))
+    assert dropped in (DroppedMessage("not_encoded"), DroppedMessage("too_long"))
 
 
 def test_a_program_that_says_a_key_twice_is_told_so_with_or_without_an_id() -> None:
     asked = b'{"programa":"a","programa":"b","salones":1,"laboratorios":0%s}'
-    assert wire.decode_program_request(asked % b"")[0] == Invalid("", "message", "a key occurs twice")
-    assert wire.decode_program_request(asked % b',"transaction_id":"t1"')[0] == Invalid(
+    assert wire.decode_program_request(asked % b"")[0] == InvalidMessage("", "message", "a key occurs twice")
+    assert wire.decode_program_request(asked % b',"transaction_id":"t1"')[0] == InvalidMessage(
         "t1", "message", "a key occurs twice"
     )
 
@@ -583,5 +594,5 @@ def test_what_rooms_have_to_be_like_goes_all_the_way(write: Any) -> None:
 )
 def test_what_no_room_can_be_like_is_refused(write: Any, field: str, value: Any) -> None:
     [invalid] = wire.decode_requests(write(SOL | {field: value})).messages
-    assert isinstance(invalid, Invalid)
+    assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field

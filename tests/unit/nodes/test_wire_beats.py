@@ -6,13 +6,13 @@ import json
 
 import pytest
 
-from nodes.replication.beats import ALIVE_TOPIC, Beat, decode_node_beat, encode_alive_beat, encode_node_beat
+from nodes.replication.beats import ALIVE_TOPIC, ServerHeartbeat, decode_node_beat, encode_alive_beat, encode_node_beat
 
-BEAT = Beat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555", ("a", "b"))
+BEAT = ServerHeartbeat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555", ("a", "b"))
 
 
 @pytest.mark.parametrize("beat", [BEAT, BEAT._replace(waits_for="the witness")], ids=["content", "waiting"])
-def test_a_node_beat_comes_back_as_it_was(beat: Beat) -> None:
+def test_a_node_beat_comes_back_as_it_was(beat: ServerHeartbeat) -> None:
     frame = encode_node_beat(beat)
     assert frame.startswith(b"NODE {")
     assert decode_node_beat(frame) == beat

@@ -11,7 +11,7 @@ from nodes.rooms import wire
 from nodes.rooms.faculty.effects import AnswerProgram
 from nodes.rooms.server import jobs
 from nodes.rooms.wire.fields import check_unknown
-from nodes.rooms.wire.schema import Invalid, Res, fields_of, server_answer
+from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.web.rooms.refusals import in_words
 from ops.web.texts import texts_of
@@ -178,5 +178,5 @@ def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
 )
 def test_a_malformed_field_is_named(field, value):
     found = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
-    assert isinstance(found, Invalid)
+    assert isinstance(found, InvalidMessage)
     assert found.field == field

@@ -23,7 +23,7 @@ from es.log.lmdb_log import LmdbLog
 from nodes.rooms import wire
 from nodes.rooms.clients.program import NOT_LET_IN
 from nodes.rooms.clients.registrar import NoReply
-from nodes.rooms.wire.schema import Closed, CloseRequest, Receipt, ReleaseRequest, Res
+from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
@@ -242,18 +242,18 @@ def test_what_no_server_would_take_is_wrong_usage(cluster: Path, arguments: tupl
          "CANCELED (RELEASED) in 1.5 ms: given back"),
         (RELEASE, Res("t1", "INVALID", "FORBIDDEN", "no"), 1, "INVALID (FORBIDDEN) in 1.5 ms: no"),
         (RELEASE, Res("t1", "UNAVAILABLE", "BUSY", "later"), 3, "UNAVAILABLE (BUSY) in 1.5 ms: later"),
-        (CLOSE, Closed("q1", "2025-2", 7, 2, 1, RECEIPT), 0, "CLOSED in 1.5 ms: term 2025-2"),
+        (CLOSE, TermClosedReply("q1", "2025-2", 7, 2, 1, RECEIPT), 0, "CLOSED in 1.5 ms: term 2025-2"),
         (CLOSE, Res("q1", "INVALID", "UNKNOWN_TERM", "no"), 1, "INVALID (UNKNOWN_TERM) in 1.5 ms: no"),
     ],
 )  # fmt: skip
 def test_an_answer_in_lines_and_as_exit_status(
-    request_: ReleaseRequest | CloseRequest, answer: Res | Closed, code: int, first_line: str
+    request_: ReleaseRequest | CloseRequest, answer: Res | TermClosedReply, code: int, first_line: str
 ) -> None:
     lines = list(asking._lines(request_, answer, TOLD, 1.5))
     assert lines[0] == first_line
     assert asking._exit_code(answer) == code
     assert (lines[-1] == "receipt      epoch 4, seq 19, 1 copy, hash ab") == (code == 0)
-    if isinstance(answer, Closed):
+    if isinstance(answer, TermClosedReply):
         assert lines[1] == "ended        7 classrooms and 2 labs that were confirmed, and 1 proposal that held rooms"
 
 
@@ -364,7 +364,7 @@ def closed_by_a_server(cluster: Path, term: str) -> subprocess.CompletedProcess[
         route, _, payload = router.recv_multipart()
         [close] = wire.decode_requests(payload).messages
         assert isinstance(close, CloseRequest)
-        closed = Closed(close.transaction_id, close.term, 7, 2, 1, RECEIPT)
+        closed = TermClosedReply(close.transaction_id, close.term, 7, 2, 1, RECEIPT)
         router.send_multipart([route, b"", wire.encode(closed, Encoding.MSGPACK)])
 
     server = threading.Thread(target=answer)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.hours import HoursReader
+from nodes.rooms.lists.hours import MeetingTimeParser
 from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.web.rooms.week_grid import Block, blocks_of, hours_drawn
 from ops.web.texts import LANGUAGES, texts_of
@@ -53,7 +53,7 @@ def test_hours_in_words_can_be_typed_in_again(language: str) -> None:
     for hours in (*(hours_of([text]) for text in texts), hours_of([*texts, "MO 14:00-24:00"]), hours_of(texts[1:4:2])):
         words = hours_in_words(hours, say)
         for shown in (words, unbroken(words)):
-            assert HoursReader([shown]).read(shown) == hours, words
+            assert MeetingTimeParser([shown]).read(shown) == hours, words
     assert hours_in_words(hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 14:00-16:00"]), texts_of("es")) == (
         "Lu Mi 8:00–9:50, Vi 14:00–16:00"
     )
