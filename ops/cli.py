@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import click
 
-from ops.terminal.exits import USAGE, Stopped, leave_with
+from ops.terminal.exits import USAGE, CommandExit, leave_with
 from ops.terminal.lazy_group import LazyGroup
 from ops.terminal.streams import ready_streams
 
@@ -94,12 +94,12 @@ def cli() -> None:
 
 
 def _check_arguments(arguments: Sequence[str]) -> None:
-    """Raise Stopped if an argument is not valid UTF-8. Python decodes invalid bytes to lone surrogates."""
+    """Raise CommandExit if an argument is not valid UTF-8. Python decodes invalid bytes to lone surrogates."""
     for argument in arguments:
         try:
             argument.encode()
         except UnicodeEncodeError:
-            raise Stopped(f"an argument is not UTF-8 text: {os.fsencode(argument)!r}", USAGE) from None
+            raise CommandExit(f"an argument is not UTF-8 text: {os.fsencode(argument)!r}", USAGE) from None
 
 
 def main(arguments: Sequence[str] | None = None) -> None:

@@ -16,9 +16,9 @@ from nodes.keys.cluster_keys import revoke_keys
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import allowed_files, owner_of
 from ops.chat.asking import ask_manager, named, person_argument, person_name, run
-from ops.chat.founding import NOTICES, OPERATOR, Place, add_user, let_in, place_of
+from ops.chat.founding import NOTICES, OPERATOR, ChatLocation, add_user, let_in, place_of
 from ops.chat.links import link_of
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, printable
 from projections.chat.registry import CreateGroup, DestroyGroup, DestroyUser, Join, Leave
@@ -28,7 +28,7 @@ role_option = click.option(
 )
 
 
-def groups_of(place: Place) -> Sequence[str]:
+def groups_of(place: ChatLocation) -> Sequence[str]:
     """Return the names of all groups."""
 
     async def ask() -> Sequence[str]:
@@ -38,7 +38,7 @@ def groups_of(place: Place) -> Sequence[str]:
     return run(ask())
 
 
-def group_named(place: Place, typed: str) -> str:
+def group_named(place: ChatLocation, typed: str) -> str:
     """Return the group that matches `typed`, ignoring case and accents. Exits unless exactly one group matches."""
 
     async def find() -> str:
@@ -158,13 +158,13 @@ def _read_people_file(file: BinaryIO) -> Mapping[str, Sequence[str]]:
     try:
         people = read_people(file.read())
     except InvalidImportFile as invalid:
-        raise Stopped(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
+        raise CommandExit(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
     for who in people:
         person_name(who)
     return people
 
 
-def add_people(place: Place, role: str, people: Mapping[str, Sequence[str]]) -> None:
+def add_people(place: ChatLocation, role: str, people: Mapping[str, Sequence[str]]) -> None:
     """Create keys for people, and add users to their groups. Exits if a group does not exist."""
     all_groups = groups_of(place)
 

@@ -13,8 +13,8 @@ from es.names import composed, plain
 from nodes.chat.caller import RequestFailed, Said, calling
 from nodes.chat.principals import MANAGER
 from nodes.keys.principals import is_person_name
-from ops.chat.founding import OPERATOR, Place
-from ops.terminal.exits import REFUSED, UNREACHABLE, Stopped
+from ops.chat.founding import OPERATOR, ChatLocation
+from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
 
 WITHIN_S: Final = 10.0
 
@@ -41,10 +41,10 @@ def run(doing: Coroutine[Any, Any, Found]) -> Found:
         return asyncio.run(doing)
     except RequestFailed as failed:
         message = f"{failed.code}: {failed.reason}" if failed.reason else failed.code
-        raise Stopped(message, UNREACHABLE if failed.may_pass else REFUSED) from None
+        raise CommandExit(message, UNREACHABLE if failed.may_pass else REFUSED) from None
 
 
-def ask_manager(place: Place, *requests: Any) -> Sequence[Said]:
+def ask_manager(place: ChatLocation, *requests: Any) -> Sequence[Said]:
     """Send requests to the manager as the operator and return the replies. Exits at the first failure."""
 
     async def ask() -> Sequence[Said]:

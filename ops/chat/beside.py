@@ -12,7 +12,7 @@ from nodes.chat.caller import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
 from nodes.keys.cluster_keys import make_missing, not_let_in
-from ops.chat.founding import GUESTS, Place, ensure_config, found, groups_of
+from ops.chat.founding import GUESTS, ChatLocation, ensure_config, found, groups_of
 from ops.chat.links import link_of
 from ops.cluster.applications import principals_of
 from ops.cluster.directory import config_path
@@ -40,7 +40,7 @@ def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mappin
         make_missing(config.keys, principals_of(config))  # the chat's `up` may not have created them yet
         guests = guests or not not_let_in(config.keys, GUESTS)
         people = asyncio.run(found(config, cluster.config, guests=guests))
-        place = Place(config, directory, campus.absolute())
+        place = ChatLocation(config, directory, campus.absolute())
         links = {f"{person.kind} {person.name}": link_of(place, person) for person in people}
     except (RequestFailed, EsError, OSError) as error:
         return {"trouble": f"{error}; see {directory / 'logs'}"}

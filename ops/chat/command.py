@@ -9,7 +9,7 @@ import click
 
 from ops.chat.administration import group, person
 from ops.chat.conversation import advertise, censor, user
-from ops.chat.standby import LOOK_S, Watch
+from ops.chat.standby import LOOK_S, LockServiceMonitor
 from ops.chat.trace import trace
 from ops.cluster.processes import begin
 from ops.terminal.options import process_options
@@ -63,7 +63,7 @@ def standby(name: str, **options: Any) -> None:
 
     config = begin("part", name, options)
     config.part(name)
-    watch = Watch(config)
+    watch = LockServiceMonitor(config)
     while not watch.is_missed():
         time.sleep(LOOK_S)
     run_part(config, name)

@@ -34,7 +34,7 @@ GUESTS: Final = (
 FOUNDED_WITHIN_S: Final = 60.0
 
 
-class Place(NamedTuple):
+class ChatLocation(NamedTuple):
     """A chat's configuration and directory, and the directory of the rooms cluster that serves its pages (`campus`)."""
 
     config: ClusterConfig
@@ -42,7 +42,7 @@ class Place(NamedTuple):
     campus: Path
 
 
-def place_of(directory: Path) -> Place:
+def place_of(directory: Path) -> ChatLocation:
     """Locate the chat, given its own directory or that of the rooms cluster.
 
     Also sets the display time zone to that of the rooms cluster. Raises ConfigError.
@@ -53,12 +53,12 @@ def place_of(directory: Path) -> Place:
     return place
 
 
-def _place_of(directory: Path) -> Place:
+def _place_of(directory: Path) -> ChatLocation:
     beside = directory / CHAT
     if is_cluster(beside):
-        return Place(config_in_force(beside), beside, directory)
+        return ChatLocation(config_in_force(beside), beside, directory)
     if is_cluster(directory) and (config := config_in_force(directory)).application == CHAT:
-        return Place(config, directory, directory.parent)
+        return ChatLocation(config, directory, directory.parent)
     raise ConfigError("", f"there is no chat in {directory}; run `aulario up --dir {directory} --chat` to create one")
 
 

@@ -6,13 +6,13 @@ from urllib.parse import quote
 
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import load_secret
-from ops.chat.founding import Place
+from ops.chat.founding import ChatLocation
 from ops.cluster.directory import config_in_force
 from ops.web.codes import new_code
 from ops.web.command import page_url
 
 
-def link_of(place: Place, person: Principal) -> str:
+def link_of(place: ChatLocation, person: Principal) -> str:
     """Return a single-use link that signs in as `person` and never expires. Raises ConfigError, KeysError or OSError.
     """
     load_secret(place.config.keys, person)  # raises if there is no such person

@@ -23,7 +23,7 @@ SEEN_AGAIN_S: Final = 1.5
 """How long a previously registered lock service may be missing before it is considered failed."""
 
 
-class Watch:
+class LockServiceMonitor:
     """Poll the binder to detect that no lock service is registered.
 
     After a lock service or the binder starts, the lock service has STARTED_WITHIN_S to register.
@@ -54,7 +54,7 @@ class Watch:
         return status is not None and now_s > self._registered_by_s
 
 
-class Standby:
+class LockServiceStandby:
     """Fail over between the lock services of a cluster run by `aulario up`. Call `turn` periodically."""
 
     def __init__(self, cluster: RunningCluster, directory: Path) -> None:
@@ -62,7 +62,7 @@ class Standby:
         self._directory = directory.absolute()
         self._services = [part.name for part in cluster.config.parts if part.name.startswith(f"{LOCK}-")]
         self.active = self._services[0]
-        self._watch = Watch(cluster.config)
+        self._watch = LockServiceMonitor(cluster.config)
 
     def turn(self, ended: Sequence[str]) -> str | None:
         """Start the other lock service if the active one is in `ended` or is missing from the binder.

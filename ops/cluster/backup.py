@@ -36,10 +36,10 @@ from ops.cluster.directory import config_in_force, config_path, write_whole
 from ops.cluster.reference import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupMarker, read_marker
-from ops.log.checkpoint_evidence import Evidence, evidence
+from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
 from ops.log.child import from_child
 from ops.log.reader import committed, furthest, logs_here, logs_that_ran, opened
-from ops.terminal.exits import INTEGRITY, REFUSED, Stopped
+from ops.terminal.exits import INTEGRITY, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option
 from ops.terminal.output import count
 
@@ -90,7 +90,7 @@ def restore(target: Path, directory: Path) -> None:
     """
     directory = directory.absolute()
     if directory.exists() and any(directory.iterdir()):
-        raise Stopped(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
+        raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
     complete = read_marker(target)
     _verify_copy(target / LOG, complete.cluster_id, complete)
     config = _restore_settings(directory, target)
@@ -135,7 +135,7 @@ def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
 def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
     """Verify the hash chain and the application's rules for the whole copy, and return its marker.
 
-    Raise LogDamaged, or Stopped with the first rule violation.
+    Raise LogDamaged, or CommandExit with the first rule violation.
     """
     verify_in_child(data)
 
@@ -151,7 +151,7 @@ def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = No
         raise LogDamaged(f"{data} is not what was backed up: the event at seq {complete.seq} differs")
     if broken:
         seq, rule, sentence = broken[0]
-        raise Stopped(f"{data} breaks a rule at seq {seq}: {rule}: {sentence}", INTEGRITY)
+        raise CommandExit(f"{data} breaks a rule at seq {seq}: {rule}: {sentence}", INTEGRITY)
     return found
 
 
@@ -161,7 +161,7 @@ def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> Non
         _append(restored, committed(log, commit_seq=seq))
 
 
-def _copy_checkpoints(found: Evidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
+def _copy_checkpoints(found: CheckpointEvidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
     """Store each server's newest checkpoint up to `end_seq` with its public key, so that the backup can be verified."""
     newest = {signed.checkpoint.node: signed for signed in found.genuine() if signed.checkpoint.seq <= end_seq}
     (target / SIGNERS).mkdir(exist_ok=True)

@@ -24,7 +24,7 @@ from ops.cluster.directory import (
     write_whole,
 )
 from ops.cluster.observe import process_names
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
 from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_json, print_rows
 
@@ -232,5 +232,5 @@ def _load_running(directory: Path, config_file: Path | None) -> ClusterConfig:
         raise click.UsageError("--running cannot be used with --config: pass the cluster's directory with --dir")
     found = running_config(directory.absolute())
     if found is None:
-        raise Stopped(f"no cluster started by `aulario up` is running in {directory.absolute()}", REFUSED)
+        raise CommandExit(f"no cluster started by `aulario up` is running in {directory.absolute()}", REFUSED)
     return found

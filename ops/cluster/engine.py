@@ -30,7 +30,7 @@ from ops.cluster.directory import config_in_force, is_on_trial, trial_engine, wr
 from ops.cluster.observe import observe
 from ops.log.child import from_child
 from ops.log.reader import committed, logs_here, logs_that_ran, opened, place_of
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, Stopped
+from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
 from ops.terminal.output import count
 
@@ -82,7 +82,7 @@ def fill(directory: Path) -> None:
         raise ConfigError("engine", "is missing: this cluster stores its log on its servers, not in an engine")
     for server in observe(config)["servers"]:
         if server["in_sync"] and ENGINE.node not in server["in_sync"]:
-            raise Stopped(f"server {server['name']} still runs without the engine: stop the whole cluster", REFUSED)
+            raise CommandExit(f"server {server['name']} still runs without the engine: stop the whole cluster", REFUSED)
     present, added = fill_stream(config, config.engine)
     click.echo(f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added} added")
 
@@ -112,15 +112,17 @@ def serve(directory: Path, parent: int | None) -> None:
 
 
 def program_path() -> str:
-    """Return the path of `nats-server` in this Python environment or on PATH. Raise `Stopped` if missing or too old."""
+    """Return the path of `nats-server` in this Python environment or on PATH. Raise `CommandExit` if missing or too
+    old.
+    """
     path = shutil.which(PROGRAM, path=Path(sys.executable).parent) or shutil.which(PROGRAM)
     needed = f"install `{PROGRAM}` {'.'.join(map(str, OLDEST))} or newer from https://nats.io/download"
     if path is None:
-        raise Stopped(f"`{PROGRAM}` was not found on this host: {needed}", UNREACHABLE)
+        raise CommandExit(f"`{PROGRAM}` was not found on this host: {needed}", UNREACHABLE)
     output = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout
     version = re.findall(r"\d+", output)
     if tuple(map(int, version[:3])) < OLDEST:
-        raise Stopped(f"{path} is version {'.'.join(version[:3])}: {needed}", UNREACHABLE)
+        raise CommandExit(f"{path} is version {'.'.join(version[:3])}: {needed}", UNREACHABLE)
     return path
 
 
@@ -145,7 +147,7 @@ def _address(config: ClusterConfig) -> tuple[str, int]:
 def fill_stream(config: ClusterConfig, engine: EngineConfig) -> tuple[int, int]:
     """Append missing batches to the stream, and return the numbers of batches already present and added.
 
-    May raise `Stopped` or `LogError`.
+    May raise `CommandExit` or `LogError`.
     """
     local_logs = logs_that_ran(config, logs_here(config))
     signed = [
@@ -158,7 +160,7 @@ def fill_stream(config: ClusterConfig, engine: EngineConfig) -> tuple[int, int]:
     return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed)))
 
 
-class End(NamedTuple):
+class LogEnd(NamedTuple):
     """The position of the last event in a log that may have been acknowledged to a client."""
 
     epoch: int
@@ -171,7 +173,7 @@ def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
     return [] if stored is None else [item.checkpoint for item in stored.signed]
 
 
-def _end_of(data: Path, signed: Iterable[Checkpoint]) -> End:
+def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
     """Return the position of the last event that may have been acknowledged to a client.
 
     The stored commit position lags behind it, so in a log without an engine every event counts. In a local copy of an
@@ -181,11 +183,11 @@ def _end_of(data: Path, signed: Iterable[Checkpoint]) -> End:
         head_seq = log.head().seq
         matching = (item.seq for item in signed if item.seq <= head_seq and contradiction(log, item) is None)
         last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
-        return End(0, 0) if last is None else End(last.epoch, last.last_seq)
+        return LogEnd(0, 0) if last is None else LogEnd(last.epoch, last.last_seq)
 
 
 async def _fill(
-    config: ClusterConfig, engine: EngineConfig, data: Path, end: End, signed: Iterable[Checkpoint]
+    config: ClusterConfig, engine: EngineConfig, data: Path, end: LogEnd, signed: Iterable[Checkpoint]
 ) -> tuple[int, int]:
     stream, present = await _open_stream(engine)
     try:
@@ -194,13 +196,13 @@ async def _fill(
             known = log.stamp_at(found.seq) if found.seq else None
             if known is not None and (known.last_seq, known.hash) != (found.seq, found.hash):
                 problem = f"the history in stream {stream.name} diverges from the log in {data}"
-                raise Stopped(f"{problem}: compare the logs", INTEGRITY)
+                raise CommandExit(f"{problem}: compare the logs", INTEGRITY)
             if present > found.position:
                 return present, 0
             for checkpoint in signed:
                 if (checkpoint.epoch, checkpoint.seq) > end:
                     why = f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
-                    raise Stopped(f"{why}: run this command on that server's machine", REFUSED)
+                    raise CommandExit(f"{why}: run this command on that server's machine", REFUSED)
             missing = committed(log, found.seq + 1, end.seq) if end.seq else [first_batch(config)]
             return present, await _append(stream, found.position, missing)
     finally:
@@ -210,7 +212,7 @@ async def _fill(
 async def _open_stream(engine: EngineConfig) -> tuple[LogStream, int]:
     """Connect to the stream, creating it if necessary, and return it with its length.
 
-    Raise `Stopped` with the last NATS error on failure.
+    Raise `CommandExit` with the last NATS error on failure.
     """
     from nats.errors import Error as NatsError
     from nats.js.errors import NotFoundError
@@ -237,7 +239,7 @@ async def _open_stream(engine: EngineConfig) -> tuple[LogStream, int]:
     except (TimeoutError, NatsError) as error:
         await stream.close()
         why = errors[-1] if isinstance(error, TimeoutError) else str(error)
-        raise Stopped(f"could not open the stream at {' '.join(engine.urls)}: {why}", UNREACHABLE) from None
+        raise CommandExit(f"could not open the stream at {' '.join(engine.urls)}: {why}", UNREACHABLE) from None
 
 
 def first_batch(config: ClusterConfig) -> Batch:
@@ -261,6 +263,6 @@ async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) ->
         begin = position + added
         appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))
         if not all(appended):
-            raise Stopped("another process is writing to the stream: stop it, and run this again", REFUSED)
+            raise CommandExit("another process is writing to the stream: stop it, and run this again", REFUSED)
         added += len(chunk)
     return added

@@ -28,7 +28,7 @@ from nodes.keys.public_keys import (
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import principal
 from ops.cluster.applications import kinds_of
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, in_order, output_option, print_rows
 from ops.terminal.streams import telling
@@ -160,7 +160,7 @@ def revoke(principal: Principal, fingerprint: str | None, directory: Path, confi
     revoked = revoke_keys(keys_dir, principal, fingerprint)
     if not revoked:
         which = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
-        raise Stopped(f"{which} is allowed in {allowed_directory(keys_dir)}", REFUSED)
+        raise CommandExit(f"{which} is allowed in {allowed_directory(keys_dir)}", REFUSED)
     with telling(f"revoked: {principal} {', '.join(revoked)}"):
         for key in revoked:
             click.echo(f"revoked: {principal} {key}")

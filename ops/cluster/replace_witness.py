@@ -15,7 +15,7 @@ from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms import principals
 from ops.cluster.applications import kinds_of
 from ops.cluster.directory import config_path, next_config
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 
 
@@ -38,7 +38,7 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     config = next_config(directory)
     local_servers = [server for server in config.servers if server.data.exists()]
     if not local_servers:
-        raise Stopped(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
+        raise CommandExit(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
     if not config_path(new).exists():
         _create_directory(new, config, directory, witness_only=witness_only)
     witness = next_config(new.absolute()).witness

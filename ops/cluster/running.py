@@ -21,8 +21,8 @@ from nodes.rooms.clients.interrupts import undisturbed as undisturbed
 from ops.cluster.applications import import_processes, processes_of
 from ops.cluster.directory import is_on_trial, log_directory, run_directory, write_processes, write_whole
 from ops.cluster.observe import fetch_status, label, not_ours, observe, process_names, unreadiness
-from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, Supervisor, Surround, Surroundings, plainly, spawn
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, Stopped
+from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
+from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 
 FACULTIES = "faculties"
 """The name of the single process that serves all faculties in shared mode."""
@@ -55,7 +55,7 @@ def running_cluster(
     whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
     shared: Run all faculties in one process.
 
-    Raise `Stopped` with the error message and exit status of any process that fails to start.
+    Raise `CommandExit` with the error message and exit status of any process that fails to start.
     """
     directory = directory.absolute()
     run = run_directory(directory)
@@ -63,7 +63,7 @@ def running_cluster(
     try:
         lock = DirectoryLock(run)
     except LogInUse:
-        raise Stopped(f"a cluster is already running in {directory}", REFUSED) from None
+        raise CommandExit(f"a cluster is already running in {directory}", REFUSED) from None
     active_config = run / "cluster.toml"
     supervisor = Supervisor(log_directory(directory), lambda pids: write_processes(directory, pids), surroundings)
     try:
@@ -103,7 +103,7 @@ class _FailedProcesses:
         self._data = {} if whole else data
 
     def may_end(self, name: str) -> bool:
-        """Handle a process exit and return whether startup can continue. Raise `Stopped` if no server is left."""
+        """Handle a process exit and return whether startup can continue. Raise `CommandExit` if no server is left."""
         if name == FACULTIES:
             # One faculty failed, or the shared process hit its open file limit: start each in its own process.
             members = self._supervisor.members(name)
@@ -122,14 +122,14 @@ class _FailedProcesses:
         return True
 
     def refuse_without(self, in_sync: Iterable[str]) -> None:
-        """Raise `Stopped` if all in-sync servers failed to start, since no other server may become primary."""
+        """Raise `CommandExit` if all in-sync servers failed to start, since no other server may become primary."""
         needed = {f"server-{name}" for name in in_sync}
         if needed and needed <= set(self.names):
             raise self._error(needed, "; no other server can become primary, as it may lack committed events")
 
-    def _error(self, servers: Set[str], consequence: str = "") -> Stopped:
+    def _error(self, servers: Set[str], consequence: str = "") -> CommandExit:
         failures = [self._supervisor.failure(name) for name in self.names if name in servers]
-        return Stopped(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
+        return CommandExit(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
 
     def explain(self, why: str | None) -> str | None:
         """Append the errors of the failed processes to `why`, the reason that the cluster is not ready."""
@@ -185,12 +185,12 @@ def _start(
 
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
-    """Raise `Stopped` if a process has no allowed key, since the cluster would never become ready."""
+    """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
     from nodes.keys.cluster_keys import not_let_in
 
     revoked = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
     if revoked:
-        raise Stopped(
+        raise CommandExit(
             f"no allowed key for {', '.join(map(str, revoked))}: create one with "
             f"`aulario keys rotate {revoked[0]} --dir {directory}`, or remove the process from aulario.toml",
             REFUSED,
@@ -205,7 +205,7 @@ def process_command(config: ClusterConfig, name: str) -> list[str]:
     return [kind, *([argument] if argument else [])]
 
 
-def _command(config: ClusterConfig, name: str, directory: Path, surroundings: Surroundings) -> list[str]:
+def _command(config: ClusterConfig, name: str, directory: Path, surroundings: LaunchOptions) -> list[str]:
     config_file = surroundings.config_file
     where = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
     return [*process_command(config, name), *where]
@@ -223,8 +223,8 @@ def _initialise(directory: Path) -> None:
         except subprocess.TimeoutExpired:
             child.kill()
             child.wait()
-            raise Stopped(f"timed out creating the data directories in {directory}", REFUSED) from None
+            raise CommandExit(f"timed out creating the data directories in {directory}", REFUSED) from None
         output.seek(0)
         lines = output.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
     if code > 0:
-        raise Stopped(lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init exited with status {code}", code)
+        raise CommandExit(lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init exited with status {code}", code)

@@ -15,7 +15,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from ops.cluster.observe import label, observe, processes_in, strangers, unreadiness
 from ops.cluster.state_digests import agreement, digest_lines
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
 
@@ -89,9 +89,9 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         click.echo(why, err=True)
     if not any(process["alive"] for process in processes):
         which = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
-        raise Stopped(f"no process of the cluster {which} answers", UNREACHABLE)
+        raise CommandExit(f"no process of the cluster {which} answers", UNREACHABLE)
     if missing:
-        raise Stopped(f"not ready within {wait_s} s: {missing}", UNREACHABLE)
+        raise CommandExit(f"not ready within {wait_s} s: {missing}", UNREACHABLE)
 
 
 def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:

@@ -22,7 +22,7 @@ from typing import IO, NamedTuple
 import ops
 from nodes.process.logs import READING
 from ops.cluster.copied_process import can_be_copied, run_as
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, USAGE, Stopped
+from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
 
 RESTART_AFTER_S = 1.0
 RESTART_AFTER_MAX_S = 30.0
@@ -38,7 +38,7 @@ SENTENCE_BYTES_MAX = 65_536
 ERROR_PREFIX = "Error: "
 
 
-class Surroundings(NamedTuple):
+class LaunchOptions(NamedTuple):
     """The launch options of a process.
 
     prefix: A wrapper command that executes the process, such as `ip netns exec NAME`.
@@ -51,12 +51,12 @@ class Surroundings(NamedTuple):
     config_file: Path | None = None
 
 
-PLAIN = Surroundings()
-Surround = Callable[[str], Surroundings]
+PLAIN = LaunchOptions()
+Surround = Callable[[str], LaunchOptions]
 """Returns the launch options for a process name."""
 
 
-def plainly(_process: str) -> Surroundings:
+def plainly(_process: str) -> LaunchOptions:
     """Return the default launch options for any process."""
     return PLAIN
 
@@ -196,33 +196,34 @@ class Supervisor:
         self.drop(name)
 
     def renew(self, name: str) -> int:
-        """Stop a process with SIGTERM, restart it, and return its exit status. Raise `Stopped` if it does not exit."""
+        """Stop a process with SIGTERM, restart it, and return its exit status. Raise `CommandExit` if it does not exit.
+        """
         child = self._children[name]
         child.process.terminate()
         try:
             code = child.process.wait(STOP_WITHIN_S)
         except subprocess.TimeoutExpired:
-            raise Stopped(f"{name} did not exit within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
+            raise CommandExit(f"{name} did not exit within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
         self._children[name] = self._spawn(name, child.arguments)
         self._publish_pids()
         return code
 
-    def failure(self, name: str) -> Stopped:
+    def failure(self, name: str) -> CommandExit:
         """Return an exception with the error message and exit status of a process that has exited."""
         child = self._children[name]
         code = child.process.returncode
         message = self._last_error(child)
         if code < 0:
-            return Stopped(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
+            return CommandExit(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
         known = code if OK < code <= INTEGRITY else UNREACHABLE
-        return Stopped(f"{name}: {message or f'exited with status {code}'}", known)
+        return CommandExit(f"{name}: {message or f'exited with status {code}'}", known)
 
     def await_ready(
         self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _never
     ) -> None:
         """Wait until `unreadiness` returns None.
 
-        Raise `Stopped` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
+        Raise `CommandExit` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
         whenever a server reports progress in reading its log.
         """
         deadline_s = time.monotonic() + time_limit_s
@@ -236,7 +237,7 @@ class Supervisor:
             if any(self._has_progressed(child) for child in self._children.values()):
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
-                raise Stopped(f"the cluster was not ready within {time_limit_s:g} s: {why}", UNREACHABLE)
+                raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {why}", UNREACHABLE)
             time.sleep(READY_POLL_S)
 
     def stop(self) -> None:
@@ -304,7 +305,7 @@ def pause_after(pause_s: float, lived_s: float) -> float:
 
 
 def spawn(
-    arguments: Sequence[str], log: IO[bytes], surroundings: Surroundings = PLAIN, *, afresh: bool = False
+    arguments: Sequence[str], log: IO[bytes], surroundings: LaunchOptions = PLAIN, *, afresh: bool = False
 ) -> subprocess.Popen[bytes]:
     """Start `aulario` with `arguments` in a new process group, with its output redirected to `log`.
 

@@ -13,7 +13,7 @@ import click
 
 from es.log.directory_lock import holder_of
 from ops.cluster.observe import in_sync, observe
-from ops.terminal.exits import REFUSED, UNREACHABLE, Stopped
+from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
 
 WITHIN_S: Final = 5.0
@@ -41,17 +41,21 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     observed = observe(config)
     primary = _primary(observed)
     if primary is None:
-        raise Stopped("the cluster has no primary: see aulario status", UNREACHABLE)
+        raise CommandExit("the cluster has no primary: see aulario status", UNREACHABLE)
     name = primary["name"]
     if "witness" in observed and not observed["witness"]["alive"]:
-        raise Stopped("the witness is not responding: start it, since no server can take over without it", UNREACHABLE)
+        raise CommandExit(
+            "the witness is not responding: start it, since no server can take over without it", UNREACHABLE
+        )
     if len(in_sync(observed, primary)) < 2:
-        raise Stopped(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
+        raise CommandExit(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
     pid = holder_of(config.server(name).data)
     if pid is None:
-        raise Stopped(f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED)
+        raise CommandExit(
+            f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED
+        )
     if not _has_handler(pid, signal.SIGUSR1):
-        raise Stopped(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
+        raise CommandExit(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
     ask_s = time.monotonic()
     deadline_s = ask_s + WITHIN_S
     while (now_s := time.monotonic()) < deadline_s:
@@ -63,7 +67,7 @@ def switchover(directory: Path, config_file: Path | None) -> None:
             click.echo(f"server {successor['name']} is now the primary, in epoch {successor['epoch']}")
             return
         time.sleep(POLL_S)
-    raise Stopped(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
+    raise CommandExit(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
 
 
 def _primary(observed: dict[str, Any]) -> dict[str, Any] | None:

@@ -53,14 +53,14 @@ WantedBy=timers.target
 """
 
 
-class Unit(NamedTuple):
+class SystemdUnit(NamedTuple):
     """The name and content of a systemd unit file."""
 
     name: str
     text: str
 
 
-def units(config: ClusterConfig, directory: Path) -> Iterator[Unit]:
+def units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:
     """Yield the units for the processes whose data is on this machine. They run as the owner of `directory`."""
     user = directory.owner()
 
@@ -68,10 +68,10 @@ def units(config: ClusterConfig, directory: Path) -> Iterator[Unit]:
         program = Path(sys.argv[0]).absolute()
         return " ".join(map(_quoted, (str(program), *arguments, "--dir", str(directory))))
 
-    def service(name: str, what: str, *arguments: str, type_: str = "notify") -> Unit:
+    def service(name: str, what: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
         watchdog = "WatchdogSec=30\n" if type_ == "notify" else ""
         text = SERVICE.format(what=what, type=type_, user=user, command=command(*arguments), watchdog=watchdog)
-        return Unit(f"aulario-{name}.service", text)
+        return SystemdUnit(f"aulario-{name}.service", text)
 
     servers = [server for server in config.servers if server.data.exists()]
     for server in servers:
@@ -83,8 +83,8 @@ def units(config: ClusterConfig, directory: Path) -> Iterator[Unit]:
     if servers:
         yield service("web", "pages", "web", type_="exec")
         target = str(directory.with_name(f"{directory.name}-backup"))
-        yield Unit("aulario-backup.service", BACKUP.format(user=user, command=command("backup", target)))
-        yield Unit("aulario-backup.timer", TIMER)
+        yield SystemdUnit("aulario-backup.service", BACKUP.format(user=user, command=command("backup", target)))
+        yield SystemdUnit("aulario-backup.timer", TIMER)
 
 
 def _quoted(argument: str) -> str:

@@ -26,14 +26,14 @@ from ops.cluster.running import (
 )
 from ops.rooms.first_rooms import first_rooms, refuse_others
 from ops.rooms.list_files import faculties_of, room_list_options
-from ops.terminal.exits import OutputLost, Stopped
+from ops.terminal.exits import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.web.codes import link_command
 from ops.web.command import is_in_journal, new_link, page_url
 
 if TYPE_CHECKING:
-    from ops.chat.standby import Standby
+    from ops.chat.standby import LockServiceStandby
 
 TURN_S = 0.1
 WEB = "web"
@@ -158,7 +158,7 @@ def up(
             cluster.ready[CHAT] = found_chat(cluster, directory, guests=guests)
         try:
             _print_ready(cluster.ready, directory, output)
-        except OutputLost as lost:
+        except StdoutWriteFailed as lost:
             _warn(f"the ready line was lost: {lost}; the cluster runs")
         with suppress(KeyboardInterrupt):
             _watch(cluster, directory, restart=restart)
@@ -199,7 +199,8 @@ def _start_web(cluster: RunningCluster, directory: Path) -> None:
 
 
 def _watch(cluster: RunningCluster, directory: Path, *, restart: bool) -> None:
-    """Supervise the processes until Ctrl-C. If all exit permanently, raise Stopped with the last one's exit code."""
+    """Supervise the processes until Ctrl-C. If all exit permanently, raise CommandExit with the last one's exit code.
+    """
     supervisor = cluster.supervisor
     refused: list[str] = []
     standby = _standby(cluster, directory)
@@ -211,7 +212,7 @@ def _watch(cluster: RunningCluster, directory: Path, *, restart: bool) -> None:
         for name in ended:
             _report_exit(cluster, name, directory, restart=restart)
         if ended and supervisor.is_over(restarts=restart):
-            raise Stopped("every process of the cluster has ended", supervisor.failure(ended[-1]).exit_code)
+            raise CommandExit("every process of the cluster has ended", supervisor.failure(ended[-1]).exit_code)
         if restart:
             before, refused = refused, supervisor.restart()
             for message in refused:
@@ -220,13 +221,13 @@ def _watch(cluster: RunningCluster, directory: Path, *, restart: bool) -> None:
         time.sleep(TURN_S)
 
 
-def _standby(cluster: RunningCluster, directory: Path) -> Standby | None:
+def _standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
     """Return the failover controller for a messenger's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
-    from ops.chat.standby import Standby
+    from ops.chat.standby import LockServiceStandby
 
-    return Standby(cluster, directory)
+    return LockServiceStandby(cluster, directory)
 
 
 def _report_exit(cluster: RunningCluster, name: str, directory: Path, *, restart: bool) -> None:

@@ -22,12 +22,12 @@ from nodes.rooms.clients.program_crowd import PendingRequest
 from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.running import interrupt_on_signals, running_cluster
 from ops.lab.reference_load import draw_load
-from ops.lab.report.stage import Stage, opened_stage
+from ops.lab.report.stage import LoadDriver, opened_stage
 from ops.lab.scratch import free_base_port, scratch_directory
 from ops.lab.verdict import at_rest, until
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import opened
-from ops.terminal.exits import INTEGRITY, OK, REFUSED, UNREACHABLE, Stopped
+from ops.terminal.exits import INTEGRITY, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
@@ -81,7 +81,7 @@ def demo(seed: int | None, directory: Path | None, output: str) -> None:
             for key, value in summary.items():
                 click.echo(f"{key:<14} {value}")
     if exit_code != OK:
-        raise Stopped(outcome, exit_code)
+        raise CommandExit(outcome, exit_code)
     click.echo(f"to see these rooms in a browser: {_up_command(cluster_dir)}", err=True)
 
 
@@ -107,7 +107,7 @@ def _directory(requested: Path | None) -> Iterator[Path]:
     """Yield the requested directory, or a temporary one that is removed only if the demo is interrupted."""
     if requested is not None:
         if is_cluster(requested.absolute()):
-            raise Stopped(f"{requested} already contains a cluster: give the demo a new directory", REFUSED)
+            raise CommandExit(f"{requested} already contains a cluster: give the demo a new directory", REFUSED)
         yield requested.absolute()
         return
     with scratch_directory("demo") as scratch:
@@ -115,7 +115,7 @@ def _directory(requested: Path | None) -> Iterator[Path]:
         scratch.is_kept = True  # the final output line refers to this directory
 
 
-def run_load(stage: Stage, wishes: Sequence[PendingRequest]) -> float | None:
+def run_load(stage: LoadDriver, wishes: Sequence[PendingRequest]) -> float | None:
     """Send all requests, kill the primary with SIGKILL after half of the results, and restart it at the end.
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
@@ -139,7 +139,7 @@ def run_load(stage: Stage, wishes: Sequence[PendingRequest]) -> float | None:
     return None if first is None else round((first.boot_us - killed_us) / 1_000, 1)
 
 
-def summarise(stage: Stage, failover_ms: float | None) -> dict[str, Any]:
+def summarise(stage: LoadDriver, failover_ms: float | None) -> dict[str, Any]:
     """Count the results that programs received and check them against the servers' logs.
 
     lost: ACCEPTED results that are missing from either log or are recorded differently.
@@ -168,7 +168,7 @@ def _statuses(results: Iterable[FinalReply]) -> Counter[str]:
     return Counter(COUNTED.get(result.status, "unknown") for result in results)
 
 
-def _rows(stage: Stage) -> Iterator[dict[str, Any]]:
+def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
         faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
         granted = [seen for seen in stage.journal.accepted if seen.faculty_id == faculty.id]

@@ -12,7 +12,7 @@ from ops.terminal.output import JSON, print_json
 
 
 @dataclass(slots=True, frozen=True)
-class Failure:
+class CheckFailure:
     """A run that violated a guarantee: a description (`what`), and the command or file that reproduces it."""
 
     what: str
@@ -20,21 +20,21 @@ class Failure:
 
 
 @dataclass(slots=True, frozen=True)
-class Outcome:
+class CheckResult:
     """The result of a series of runs. `failures` is empty if all guarantees held; `details` has further statistics."""
 
     name: str
     runs: int
-    failures: tuple[Failure, ...]
+    failures: tuple[CheckFailure, ...]
     seconds: float
     details: Mapping[str, Any]
 
 
-class NotPermitted(Exception):
+class UnsupportedHost(Exception):
     """This host lacks a capability or permission that the run needs. The message names it."""
 
 
-def show(outcome: Outcome, output: str) -> None:
+def show(outcome: CheckResult, output: str) -> None:
     """Print an outcome as text or as a single JSON object."""
     if output == JSON:
         print_json(asdict(outcome))

@@ -17,8 +17,8 @@ import click
 
 from nodes.config.cluster import BASE_PORTS, HOST
 from ops.cluster.running import undisturbed
-from ops.lab.outcome import NotPermitted
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.lab.outcome import UnsupportedHost
+from ops.terminal.exits import UNREACHABLE, CommandExit
 
 BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
 """The candidate base ports, all below the kernel's ephemeral port range."""
@@ -29,7 +29,7 @@ _claims: dict[int, int] = {}
 
 
 @dataclass(slots=True)
-class Scratch:
+class ScratchDirectory:
     """A temporary directory. Set `is_kept` to prevent its removal, for example to investigate a failure."""
 
     path: Path
@@ -37,16 +37,16 @@ class Scratch:
 
 
 @contextmanager
-def scratch_directory(purpose: str) -> Iterator[Scratch]:
+def scratch_directory(purpose: str) -> Iterator[ScratchDirectory]:
     """Create a temporary directory and remove it on exit.
 
-    If the block raises, the directory is kept and its path is printed to stderr, except on Ctrl-C or `NotPermitted`.
+    If the block raises, the directory is kept and its path is printed to stderr, except on Ctrl-C or `UnsupportedHost`.
     """
-    scratch = Scratch(Path(tempfile.mkdtemp(prefix=f"aulario-{purpose}-")))
+    scratch = ScratchDirectory(Path(tempfile.mkdtemp(prefix=f"aulario-{purpose}-")))
     try:
         yield scratch
     except Exception as error:
-        scratch.is_kept = not isinstance(error, NotPermitted)
+        scratch.is_kept = not isinstance(error, UnsupportedHost)
         if scratch.is_kept:
             click.echo(f"the cluster's directory is kept: {scratch.path}", err=True)
         raise
@@ -57,7 +57,7 @@ def scratch_directory(purpose: str) -> Iterator[Scratch]:
 
 
 def free_base_port(ports: int = BASE_PORTS) -> int:
-    """Return the first port of a range of `ports` free ports, or raise `Stopped` if there is none.
+    """Return the first port of a range of `ports` free ports, or raise `CommandExit` if there is none.
 
     Concurrent processes get different ranges as long as enough are available.
     """
@@ -70,7 +70,7 @@ def free_base_port(ports: int = BASE_PORTS) -> int:
                 return base
             claimed_by_others.append(base)
     if not claimed_by_others:
-        raise Stopped(
+        raise CommandExit(
             f"could not find {ports} consecutive free ports between {BASE_PORTS_TRIED[0]} and 32000", UNREACHABLE
         )
     return claimed_by_others[0]

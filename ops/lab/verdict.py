@@ -23,7 +23,7 @@ SHOWN_MAX = 5
 
 
 @dataclass(slots=True, frozen=True)
-class Verdict:
+class ConsistencyReport:
     """The findings of the log check, and statistics for the period under load.
 
     requests: Transactions that clients started.
@@ -70,7 +70,7 @@ class Verdict:
         return messages + list(self.contradictions[:SHOWN_MAX]) + list(self.violations[:SHOWN_MAX])
 
 
-def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> Verdict:
+def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> ConsistencyReport:
     """Check the journals of drained loads against the cluster's logs.
 
     A cluster that looks recovered may still be changing its in-sync set (the witness may receive a removal late), so
@@ -92,7 +92,7 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
         violations = broken_rules(log, chain.from_iterable(journal.accepted for journal in journals))
         events = log.commit_seq()
     broken = Counter(violation.rule for violation in violations)
-    return Verdict(
+    return ConsistencyReport(
         requests=sum(journal.begun for journal in journals),
         statuses=sum((journal.statuses for journal in journals), Counter()),
         lost=broken["receipt"],

@@ -32,8 +32,8 @@ from ops.log.reader import (
     server_of,
     standalone_log,
 )
-from ops.log.receipts import RECEIPT, Outcomes, Results, read_results, receipts_beyond
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, Stopped
+from ops.log.receipts import RECEIPT, LoggedOutcomes, ReceiptFile, read_results, receipts_beyond
+from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling
@@ -115,7 +115,7 @@ def check(
         else:
             _print_findings(findings, not_here)
     if exit_code != OK:
-        raise Stopped(outcome, exit_code)
+        raise CommandExit(outcome, exit_code)
 
 
 def _verify(data_dirs: Sequence[Path]) -> None:
@@ -158,12 +158,12 @@ def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
 
 
 def _servers_here(config: ClusterConfig, which: str) -> tuple[list[ServerConfig], dict[str, str]]:
-    """Return the local servers, and a message for each remote server by name. Raise Stopped if none is local."""
+    """Return the local servers, and a message for each remote server by name. Raise CommandExit if none is local."""
     here = [server for server in config.servers if is_here(server)]
     not_here = [f"server-{server.name}" for server in config.servers if server not in here]
     if not here:
         where = f"no server of the cluster {which} is on this machine"
-        raise Stopped(f"{where}: {', '.join(not_here)}", UNREACHABLE)
+        raise CommandExit(f"{where}: {', '.join(not_here)}", UNREACHABLE)
     return here, {name: f"{name}: not on this machine" for name in not_here}
 
 
@@ -191,7 +191,7 @@ def _without_copies(
     places = {server.data.resolve() for server in hosts}
     left = tuple(data_dir for data_dir in data_dirs if data_dir.resolve() not in places)
     if not left:
-        raise Stopped("; ".join(copies.values()), UNREACHABLE)
+        raise CommandExit("; ".join(copies.values()), UNREACHABLE)
     return left, copies
 
 
@@ -213,7 +213,7 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
 
 def check_logs(
-    data_dirs: tuple[Path, ...], results: Results | None = None, not_here: Sequence[str] = (), held: int = 0
+    data_dirs: tuple[Path, ...], results: ReceiptFile | None = None, not_here: Sequence[str] = (), held: int = 0
 ) -> dict[str, Any]:
     """Check logs, compare them, and compare them with clients' `results`. Return a dict:
 
@@ -227,8 +227,8 @@ def check_logs(
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `held` count
     as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
     """
-    saved = results or Results()
-    outcomes = Outcomes()
+    saved = results or ReceiptFile()
+    outcomes = LoggedOutcomes()
     commit_seqs: dict[Path, int] = {}
     for path in data_dirs:
         with opened(path) as log:

@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 from es.log.base import EventLog
 from es.log.lmdb_log import damage_in
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 
 LOG: Final = "log"
 ROOMS: Final = "rooms.csv"
@@ -48,11 +48,11 @@ def backup_containing(data_dir: Path) -> Path | None:
 
 
 def read_marker(backup: Path) -> BackupMarker:
-    """Return the marker of a backup. Raise Stopped if no backup to this directory has finished."""
+    """Return the marker of a backup. Raise CommandExit if no backup to this directory has finished."""
     try:
         return BackupMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
     except (FileNotFoundError, ValueError, TypeError):
-        raise Stopped(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
+        raise CommandExit(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
 
 
 def check_marker(data_dir: Path, log: EventLog) -> None:

@@ -20,7 +20,7 @@ from nodes.replication.checkpoints.files import (
     read,
 )
 from ops.log.backup_directory import SIGNERS, backup_containing
-from ops.log.checkpoint_text import Saved, is_forged, read_saved
+from ops.log.checkpoint_text import SavedCheckpoint, is_forged, read_saved
 from ops.log.reader import server_of
 
 BESIDE = "beside it"
@@ -29,7 +29,7 @@ NODES_MAX = 64
 
 
 @dataclass(slots=True)
-class Evidence:
+class CheckpointEvidence:
     """The checkpoints and public keys found for a log.
 
     held              the locations of each checkpoint
@@ -47,7 +47,7 @@ class Evidence:
     damaged: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     keys: dict[str, list[bytes]] = field(default_factory=dict)
-    against: dict[Path, list[Saved]] = field(default_factory=dict)
+    against: dict[Path, list[SavedCheckpoint]] = field(default_factory=dict)
 
     def is_genuine(self, signed: SignedCheckpoint) -> bool:
         """Return whether a checkpoint is signed by a known key of its server."""
@@ -78,14 +78,14 @@ class Evidence:
 
 def evidence(
     data: Path, config: ClusterConfig | None, against: Sequence[Path] = (), keys: Sequence[PublicKeys] = ()
-) -> Evidence:
+) -> CheckpointEvidence:
     """Collect all checkpoints on this machine for the log in `data`.
 
     Call this before reading the log, which may grow meanwhile. If `data` belongs to a server in `config`, include the
-    checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise Stopped if a file
-    in `against` contains no checkpoints.
+    checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise CommandExit if a
+    file in `against` contains no checkpoints.
     """
-    found = Evidence()
+    found = CheckpointEvidence()
     _add_keys(found, data, config, keys)
     _add_history(found, data)
     _add_heads(found, data, BESIDE)
@@ -104,7 +104,7 @@ def evidence(
     return found
 
 
-def _add_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
+def _add_keys(found: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
     """Add the public keys. Allow-list problems become notes, unless the cluster runs without keys."""
     allowed: tuple[PublicKeys, ...] = ()
     if (backup := backup_containing(data)) is not None:
@@ -121,7 +121,7 @@ def _add_keys(found: Evidence, data: Path, config: ClusterConfig | None, keys: S
             found.keys.setdefault(public.principal.name, []).append(public.signing)
 
 
-def _add_history(found: Evidence, data: Path) -> None:
+def _add_history(found: CheckpointEvidence, data: Path) -> None:
     """Add the log's own checkpoint file.
 
     An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.
@@ -144,7 +144,7 @@ def _add_history(found: Evidence, data: Path) -> None:
         found.damaged.append(_no_checkpoints(path, records.torn))
 
 
-def _add_heads(found: Evidence, directory: Path, where: str) -> None:
+def _add_heads(found: CheckpointEvidence, directory: Path, where: str) -> None:
     """Add each server's newest checkpoints stored in `directory`.
 
     These files are replaced atomically, so an empty one counts as damaged.

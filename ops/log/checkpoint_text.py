@@ -13,20 +13,20 @@ from typing import Any, Final, NamedTuple
 from es.errors import RemoteProtocolError
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
 from nodes.config.text_encoding import line_of, lines_in
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 
 FILE_BYTES_MAX: Final = 16 << 20
 _FIELDS: Final = (*Checkpoint._fields, "signature")
 
 
-class Saved(NamedTuple):
+class SavedCheckpoint(NamedTuple):
     """A checkpoint that a user saved, and the raw public key recorded as its signer."""
 
     signed: SignedCheckpoint
     key: bytes | None
 
 
-def is_forged(saved: Saved) -> bool:
+def is_forged(saved: SavedCheckpoint) -> bool:
     """Return whether the signature fails to match the key saved with the checkpoint."""
     return saved.key is not None and not is_signed_by(saved.signed, [saved.key])
 
@@ -42,22 +42,22 @@ def to_plain(signed: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
     }
 
 
-def read_saved(path: Path) -> list[Saved]:
-    """Read the checkpoints in a file, one per line. Raise Stopped with the number of the first invalid line."""
+def read_saved(path: Path) -> list[SavedCheckpoint]:
+    """Read the checkpoints in a file, one per line. Raise CommandExit with the number of the first invalid line."""
     try:
         with path.open("rb") as file:
             lines = lines_in(file.read(FILE_BYTES_MAX))
     except OSError as error:
-        raise Stopped(f"{path}: {error.strerror}", USAGE) from None
+        raise CommandExit(f"{path}: {error.strerror}", USAGE) from None
     except UnicodeDecodeError as error:
-        raise Stopped(f"{path}: line {line_of(error)}: not UTF-8", USAGE) from None
+        raise CommandExit(f"{path}: line {line_of(error)}: not UTF-8", USAGE) from None
     found = [_parsed(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()]
     if not found:
-        raise Stopped(f"{path} holds no checkpoint", USAGE)
+        raise CommandExit(f"{path} holds no checkpoint", USAGE)
     return found
 
 
-def _parsed(path: Path, number: int, line: str) -> Saved:
+def _parsed(path: Path, number: int, line: str) -> SavedCheckpoint:
     try:
         plain = json.loads(line)
         *fields, signature = (plain[name] for name in _FIELDS)
@@ -65,6 +65,6 @@ def _parsed(path: Path, number: int, line: str) -> Saved:
         made = made._replace(hash=bytes.fromhex(made.hash))  # type: ignore[arg-type]
         signed = decode(encode(SignedCheckpoint(made, bytes.fromhex(signature))))
         key = plain.get("key")
-        return Saved(signed, None if key is None else bytes.fromhex(key))
+        return SavedCheckpoint(signed, None if key is None else bytes.fromhex(key))
     except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
-        raise Stopped(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None
+        raise CommandExit(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

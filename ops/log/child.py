@@ -31,7 +31,7 @@ _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
 
 
-class ChildEnded(Exception):
+class SubprocessKilled(Exception):
     """The child was terminated for a reason unrelated to the log. `exit_code` is the status a shell would report."""
 
     def __init__(self, path: Path, exit_code: int) -> None:
@@ -39,11 +39,11 @@ class ChildEnded(Exception):
         self.exit_code = exit_code
 
 
-class Child(Generic[_Item]):
+class SubprocessIterator(Generic[_Item]):
     """Iterate over the items that `read()` yields in a child process, re-raising its exceptions.
 
     If reading the log kills the child, raise LogDamaged naming `path`, the log's data directory or its cluster's
-    directory. If the child dies for another reason, raise ChildEnded.
+    directory. If the child dies for another reason, raise SubprocessKilled.
 
     By default the child is forked, which takes milliseconds. A process with threads or sockets must pass `afresh` to
     spawn a new interpreter instead; `read` is then pickled. The child blocks until its results are consumed, and exits
@@ -78,17 +78,17 @@ class Child(Generic[_Item]):
         self._process.kill()
         self._process.join()
 
-    def _exit_error(self) -> LogDamaged | ChildEnded:
+    def _exit_error(self) -> LogDamaged | SubprocessKilled:
         self._process.join()
         code = self._process.exitcode or 0
         if -code in DEADLY_DAMAGE:
             died = f"the process that read it died of {signal.Signals(-code).name}"
             return LogDamaged(f"{_name_of(self._path)} is damaged: {died}")
-        return ChildEnded(self._path, INTERRUPTED if -code in TOLD_TO_END else code if code >= 0 else 128 - code)
+        return SubprocessKilled(self._path, INTERRUPTED if -code in TOLD_TO_END else code if code >= 0 else 128 - code)
 
 
 def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
-    """Yield the items that `read()` yields in a child process (see `Child`).
+    """Yield the items that `read()` yields in a child process (see `SubprocessIterator`).
 
     SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background. Raise
     click's Exit if the child is terminated externally.
@@ -96,10 +96,10 @@ def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # ignoring SIGCHLD would discard the child's exit status
     for number in TOLD_TO_END:
         signal.signal(number, signal.default_int_handler)
-    child = Child(path, read)
+    child = SubprocessIterator(path, read)
     try:
         yield from child
-    except ChildEnded as ended:
+    except SubprocessKilled as ended:
         raise click.exceptions.Exit(ended.exit_code) from None
     finally:
         child.close()

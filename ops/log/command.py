@@ -17,10 +17,10 @@ import click
 from es.codec import Batch
 from ops.log import event_lines
 from ops.log.child import all_from_child
-from ops.log.follow import FollowedLog
+from ops.log.follow import LogTailer
 from ops.log.reader import LOG_DIRECTORY, committed, opened
 from ops.log.verify_command import checkpoint, verify
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows, print_timed_table
 from ops.terminal.streams import rest
 from projections.rooms.export import EventExporter, Row
@@ -128,7 +128,7 @@ log.add_command(checkpoint)
 def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
     """Yield the last events, then with `follow` the events of each new batch, and None at every poll."""
     exporter = EventExporter()
-    with closing(FollowedLog(data_dir, partial(click.echo, err=True))) as log:
+    with closing(LogTailer(data_dir, partial(click.echo, err=True))) as log:
         first_seq = log.commit_seq() - lines + 1
         yield tuple(deque(_events(exporter, log.news(), first_seq, convert), maxlen=lines))
         while follow:
@@ -139,7 +139,7 @@ def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -
 
 
 def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
-    """Yield the chunks that are not None. At each None, raise OutputLost if the reader has closed stdout."""
+    """Yield the chunks that are not None. At each None, raise StdoutWriteFailed if the reader has closed stdout."""
     for chunk in chunks:
         if chunk is None:
             rest(0)
@@ -152,13 +152,13 @@ def _between(
 ) -> Iterator[Sequence[_Event]]:
     """Yield the committed events from `first_seq` to `last_seq` (None for the end) in chunks.
 
-    The log is read from the start, because room names come from earlier events. Raise Stopped if `last_seq` is beyond
-    the commit point.
+    The log is read from the start, because room names come from earlier events. Raise CommandExit if `last_seq` is
+    beyond the commit point.
     """
     with opened(data_dir) as log:
         commit_seq = log.commit_seq()
         if last_seq is not None and last_seq > commit_seq:
-            raise Stopped(f"{data_dir} is committed up to seq {commit_seq}; {last_seq} is not there yet", USAGE)
+            raise CommandExit(f"{data_dir} is committed up to seq {commit_seq}; {last_seq} is not there yet", USAGE)
         number = None if last_seq is None else last_seq - first_seq + 1
         events = islice(_events(EventExporter(), committed(log), first_seq, convert), number)
         while chunk := tuple(islice(events, PORTION_EVENTS)):

@@ -12,13 +12,13 @@ from es.log.base import EMPTY, LogHead
 from es.log.chain import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from ops.log.reader import committed
-from ops.terminal.exits import INTEGRITY, Stopped
+from ops.terminal.exits import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
 """How long to wait for a replacement after the log file disappears."""
 
 
-class FollowedLog:
+class LogTailer:
     """Read the committed batches of a growing log, each once and in order.
 
     Reading starts after the batch that ends at `after`. If the log is replaced, reading continues in the new log after
@@ -51,7 +51,7 @@ class FollowedLog:
         """Yield the batches committed since the last call, or all batches on the first call.
 
         Raise LogMissing if the log is missing for GONE_MAX_S, WrongCluster if its replacement belongs to another
-        cluster or server, Stopped if the replacement has a different history, or LogError.
+        cluster or server, CommandExit if the replacement has a different history, or LogError.
         """
         file, written_ns = _file_in(self._data_dir)
         if self._log is not None and (newest := (written_ns, self._log.newest_write())) != self._read:
@@ -81,7 +81,7 @@ class FollowedLog:
             if last is None:
                 return  # the new log does not have that batch yet
             if head_of(last) != self._head:
-                raise Stopped(
+                raise CommandExit(
                     f"the log in {self._data_dir} has a different history than the one followed up to seq "
                     f"{self._head.seq}", INTEGRITY,
                 )  # fmt: skip

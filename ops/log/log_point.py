@@ -12,7 +12,7 @@ import click
 
 from es.errors import LogDamaged
 from es.log.base import EventLog
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.time_zone import with_zone, zone_name
 
 _TIME: Final = re.compile(
@@ -33,7 +33,7 @@ class SequencePoint(NamedTuple):
 
     def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
         if self.seq > commit_seq:
-            raise Stopped(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
+            raise CommandExit(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
         return self.seq
 
 
@@ -50,7 +50,7 @@ class TimePoint(NamedTuple):
             limit = time if start else with_zone(self.time + _DAY)
         elif time.utcoffset() != with_zone(self.time.replace(fold=1)).utcoffset():
             zone = self.time.tzinfo or zone_name()
-            raise Stopped(
+            raise CommandExit(
                 f"{self.time:%Y-%m-%d %H:%M} is skipped or repeated by a clock change in {zone}; "
                 f"add a UTC offset, as in {time.isoformat(timespec='minutes')}", USAGE,
             )  # fmt: skip

@@ -95,8 +95,8 @@ def _cluster_directory(data_dir: Path, default: Path) -> Path:
 def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
     """Choose the log in DATA_DIR or, without one, the cluster's longest log on this machine.
 
-    If the log cannot be read inside the block, the error also names the other servers' logs. Raise Stopped if there is
-    no log.
+    If the log cannot be read inside the block, the error also names the other servers' logs. Raise CommandExit if there
+    is no log.
     """
     if cluster.data_dir is not None:
         yield LogSource(cluster.data_dir, "a server's log on another machine may go further")

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from es.log.base import EMPTY, LogHead
-from ops.log.follow import FollowedLog
+from ops.log.follow import LogTailer
 
 POLL_S: Final = 0.2
 SILENT_S: Final = 0.8
@@ -18,7 +18,7 @@ SILENT_S: Final = 0.8
 PORTION_BATCHES: Final = 500
 
 
-class News(NamedTuple):
+class LogUpdate(NamedTuple):
     """An update with newly committed batches, in their stored encoding.
 
     `end_seq` is the log's last committed event, and `is_all` is true if the batches reach it. `trouble` reports that
@@ -31,12 +31,12 @@ class News(NamedTuple):
     trouble: str | None = None
 
 
-def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[News]:
-    """Yield the batches that follow `after`, then poll for more every POLL_S. Errors of `FollowedLog` propagate."""
+def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
+    """Yield the batches that follow `after`, then poll for more every POLL_S. Errors of `LogTailer` propagate."""
     notices: list[str] = []
     troubles = 0
     due_s = time.monotonic()
-    with closing(FollowedLog(data_dir, notices.append, after=after)) as log:
+    with closing(LogTailer(data_dir, notices.append, after=after)) as log:
         while True:
             chunk: list[bytes] = []
             for batch in log.news():
@@ -44,9 +44,9 @@ def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[News]:
                 chunk.append(batch.data)
                 due_s = time.monotonic()
                 if len(chunk) == PORTION_BATCHES:
-                    yield News(tuple(chunk), log.commit_seq(), is_all=False)
+                    yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=False)
                     chunk.clear()
             if time.monotonic() >= due_s or len(notices) != troubles:
                 troubles, due_s = len(notices), time.monotonic() + SILENT_S
-                yield News(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
+                yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
             time.sleep(POLL_S)

@@ -23,7 +23,7 @@ from ops.cluster.directory import config_in_force, config_path
 from ops.cluster.this_machine import log_elsewhere
 from ops.log.backup_directory import LOG, backup_containing, check_marker, is_backup
 from ops.log.log_point import LogPoint
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from ops.terminal.time_zone import show_times_in
 
 _Projection = TypeVar("_Projection", bound=Projection)
@@ -154,21 +154,21 @@ def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) ->
 
 
 def logs_here(config: ClusterConfig) -> list[Path]:
-    """Return the data directories of the server logs on this machine. Raise Stopped if there are none."""
+    """Return the data directories of the server logs on this machine. Raise CommandExit if there are none."""
     return _require_logs([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
 
 
 def logs_that_ran(config: ClusterConfig, here: Sequence[Path]) -> list[Path]:
     """Return the logs in `here`, except copies made before their server first ran on another machine.
 
-    Raise LogError, PermissionError, or Stopped if none remains.
+    Raise LogError, PermissionError, or CommandExit if none remains.
     """
     return _require_logs([one.data for one in config.servers if one.data in here and log_elsewhere(one) is None])
 
 
 def _require_logs(logs: list[Path]) -> list[Path]:
     if not logs:
-        raise Stopped("no log of this cluster is on this machine: run this command on a server", UNREACHABLE)
+        raise CommandExit("no log of this cluster is on this machine: run this command on a server", UNREACHABLE)
     return logs
 
 

@@ -19,7 +19,7 @@ from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.applications import projections_of
 from ops.log.backup_directory import check_marker
-from ops.log.checkpoint_evidence import Evidence
+from ops.log.checkpoint_evidence import CheckpointEvidence
 from ops.log.checkpoint_text import is_forged
 from ops.log.reader import opened, server_of
 from ops.terminal.output import count
@@ -31,7 +31,7 @@ Held = Mapping[SignedCheckpoint, Sequence[str]]
 
 
 @dataclass(slots=True, frozen=True)
-class Verification:
+class VerificationResult:
     """The result of verifying a log. The tuples from `findings` to `unproven` hold messages.
 
     report       the result of the hash chain check, which passed
@@ -61,7 +61,7 @@ class Verification:
     places: tuple[str, ...]
 
 
-def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verification:
+def verified(data: Path, config: ClusterConfig | None, found: CheckpointEvidence) -> VerificationResult:
     """Verify the log in `data` against the checkpoints in `found` (see `ops.log.checkpoint_evidence`).
 
     Raise LogDamaged if the hash chain is broken; the message says how far the log is intact.
@@ -82,7 +82,7 @@ def verified(data: Path, config: ClusterConfig | None, found: Evidence) -> Verif
         unproven = [*_foreign_config(log.identity, config), *_unproven(log, found, genuine)]
         if not findings and (report.events or found.held):
             unproven += _not_covered(found, genuine, agreed, config)
-    return Verification(
+    return VerificationResult(
         report,
         tuple(findings),
         wrong_snapshots,
@@ -118,7 +118,7 @@ def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Ite
         )
 
 
-def _forged(found: Evidence) -> Iterator[str]:
+def _forged(found: CheckpointEvidence) -> Iterator[str]:
     """Yield a message for each forged checkpoint."""
     for path, saved in found.against.items():
         for item in filter(is_forged, saved):
@@ -128,7 +128,7 @@ def _forged(found: Evidence) -> Iterator[str]:
             )
 
 
-def _unproven(log: EventLog, found: Evidence, genuine: Held) -> Iterator[str]:
+def _unproven(log: EventLog, found: CheckpointEvidence, genuine: Held) -> Iterator[str]:
     """Yield a message for each saved file that proves nothing about this log.
 
     The reason given is that of the file's newest checkpoint that is not forged.
@@ -154,7 +154,7 @@ def _unproven(log: EventLog, found: Evidence, genuine: Held) -> Iterator[str]:
         yield f"{path} proves nothing about the log: {why}"
 
 
-def _history(log: EventLog, found: Evidence, genuine: Held) -> tuple[list[str], list[str]]:
+def _history(log: EventLog, found: CheckpointEvidence, genuine: Held) -> tuple[list[str], list[str]]:
     """Return (findings, damage) if the server's checkpoint file lacks checkpoints that other nodes still store.
 
     A missing file is a finding, because the file is created once and never removed. An empty file is only damage,
@@ -233,7 +233,9 @@ def _agreeing(log: EventLog, genuine: Held) -> Iterator[int]:
             yield signed.checkpoint.seq
 
 
-def _not_covered(found: Evidence, genuine: Held, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
+def _not_covered(
+    found: CheckpointEvidence, genuine: Held, agreed: Sequence[int], config: ClusterConfig | None
+) -> Iterator[str]:
     """Yield a message if the log has no signatures, or if its newest checkpoints are signed with an unknown key.
 
     The second case matters because an attacker who alters the log can also remove a public key. Saved files that prove
@@ -256,7 +258,7 @@ def _not_covered(found: Evidence, genuine: Held, agreed: Sequence[int], config: 
         yield _ONLY_CHAINED
 
 
-def _signs_nothing(found: Evidence, config: ClusterConfig | None) -> bool:
+def _signs_nothing(found: CheckpointEvidence, config: ClusterConfig | None) -> bool:
     """Return whether the cluster runs without keys and therefore signs no checkpoints."""
     return config is not None and config.security != CURVE and not found.keys
 
@@ -265,7 +267,7 @@ def _with_unknown_key(number: int, noun: str) -> str:
     return f"{count(number, noun)} {'is' if number == 1 else 'are'} signed with an unknown key"
 
 
-def _notes(found: Evidence, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
+def _notes(found: CheckpointEvidence, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
     yield from found.notes
     if older := sum(one.checkpoint.seq <= max(agreed, default=0) for one in found.with_unknown_key()):
         yield f"{_with_unknown_key(older, 'older checkpoint')}, as after a rotation"

@@ -15,8 +15,8 @@ from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain
 from ops.log.child import from_child
 from ops.log.reader import LOG_DIRECTORY, config_beside, opened
-from ops.log.verify import Verification, verified
-from ops.terminal.exits import INTEGRITY, OK, REFUSED, Stopped
+from ops.log.verify import VerificationResult, verified
+from ops.terminal.exits import INTEGRITY, OK, REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
 from ops.terminal.streams import telling
@@ -56,7 +56,7 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
         else:
             _print_verification(verification)
     if exit_code != OK:
-        raise Stopped(outcome, exit_code)
+        raise CommandExit(outcome, exit_code)
 
 
 @click.command()
@@ -75,7 +75,7 @@ def checkpoint(data_dir: Path, output: str) -> None:
     signed = [one for one in found.genuine() or found.held if is_backup or one.checkpoint.node == node]
     if not signed:
         signer = "a server" if is_backup else f"server {node}"
-        raise Stopped(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
+        raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
     newest = max(signed, key=lambda one: one.checkpoint.seq)
     plain = to_plain(newest, found.key_of(newest))
     print_rows([plain], tuple(plain), output)
@@ -86,7 +86,7 @@ def _node_of(data_dir: Path) -> str:
         return log.identity.node
 
 
-def _outcome(data_dir: Path, verification: Verification) -> tuple[str, int]:
+def _outcome(data_dir: Path, verification: VerificationResult) -> tuple[str, int]:
     """Return a one-line summary of the verification and the exit status."""
     if verification.findings:
         return f"the log in {data_dir} is not what was signed", INTEGRITY
@@ -101,7 +101,7 @@ def _outcome(data_dir: Path, verification: Verification) -> tuple[str, int]:
     return f"the log in {data_dir} is intact", OK
 
 
-def _json_fields(verification: Verification) -> dict[str, Any]:
+def _json_fields(verification: VerificationResult) -> dict[str, Any]:
     report = verification.report
     return {
         "batches": report.batches,
@@ -126,7 +126,7 @@ def _json_fields(verification: Verification) -> dict[str, Any]:
     }
 
 
-def _print_verification(verification: Verification) -> None:
+def _print_verification(verification: VerificationResult) -> None:
     report = verification.report
     doubts = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
     verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if doubts else "ok"

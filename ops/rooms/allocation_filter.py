@@ -10,7 +10,7 @@ import click
 
 from es.names import plain
 from ops.rooms.default_term import require_term
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, Command
 from projections.rooms.allocation_history import AllocationChange, AllocationHistory
 from projections.rooms.allocations import CONFIRMED, Allocation
@@ -34,15 +34,15 @@ class AllocationFilter(NamedTuple):
     include_ended: bool
 
     def check(self, history: RequestHistory) -> None:
-        """Raise Stopped if the log does not know the term, room or program, which is probably mistyped."""
+        """Raise CommandExit if the log does not know the term, room or program, which is probably mistyped."""
         if self.term is not None:
             require_term(self.term, history.terms)
         terms = history.terms.values()
         if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
-            raise Stopped(f"there is no room {self.room} in any term up to this point", USAGE)
+            raise CommandExit(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
         if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
-            raise Stopped(f"no program {self.program} has had rooms up to this point", USAGE)
+            raise CommandExit(f"no program {self.program} has had rooms up to this point", USAGE)
 
     def allocations(self, history: RequestHistory) -> Iterator[Allocation]:
         query = AllocationHistory(history)

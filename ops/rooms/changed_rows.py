@@ -17,7 +17,7 @@ from nodes.rooms.wire.schema import ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.rooms.stories import ROW_CHANGED
-from ops.terminal.exits import REFUSED, UNREACHABLE, Stopped
+from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.output import count, in_a_row, printable
 from projections.rooms.commands import RELEASED
 from projections.rooms.hours import hours_in_short
@@ -29,7 +29,7 @@ def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:
 
 
 def asks_to_replace(trials: Sequence[PreviewRow], *, yes: bool) -> bool:
-    """Ask whether changed rows replace their sections' rooms. Raise Stopped with `yes` or without a terminal."""
+    """Ask whether changed rows replace their sections' rooms. Raise CommandExit with `yes` or without a terminal."""
     changed = [trial for trial in trials if trial.former]
     for trial in changed:
         had = "; ".join(f"{in_a_row(one.rooms)} at {hours_in_short(one.hours)}" for one in trial.former)
@@ -37,7 +37,7 @@ def asks_to_replace(trials: Sequence[PreviewRow], *, yes: bool) -> bool:
         click.echo(f"line {trial.wish.line}: {printable(trial.wish.program + group)} has {printable(had)}", err=True)
     groups = f"{count(len(changed), 'group')} of changed rows"
     if yes or not sys.stdin.isatty():
-        raise Stopped(f"{groups} have rooms: pass --replace to release them, or --add to keep them too", REFUSED)
+        raise CommandExit(f"{groups} have rooms: pass --replace to release them, or --add to keep them too", REFUSED)
     asked = f"{groups} have rooms: replace them, or add the new ones?"
     chosen: str = click.prompt(asked, type=click.Choice(["replace", "add"]), err=True)
     return chosen == "replace"
@@ -51,7 +51,7 @@ def give_back(
 ) -> None:
     """Release superseded allocations. `speaker_of` maps a faculty id to the principal to authenticate as.
 
-    Raise Stopped if a release fails, or KeysError.
+    Raise CommandExit if a release fails, or KeysError.
     """
     servers = {server.name: server.requests for server in config.servers}
     with context() as sockets:
@@ -61,6 +61,6 @@ def give_back(
             asked = ReleaseRequest(earlier.transaction_id, earlier.faculty_id, reason)
             reply = ask_servers(servers, asked, config.timing.answer_ms * 1_000, context=sockets, security=security)
             if isinstance(reply, NoReply):
-                raise Stopped(f"no primary answered {speaker}: run the same command again", UNREACHABLE)
+                raise CommandExit(f"no primary answered {speaker}: run the same command again", UNREACHABLE)
             if not isinstance(reply.answer, Res) or reply.answer.code != RELEASED:
-                raise Stopped(f"could not release {earlier.transaction_id}: {reply.answer}", REFUSED)
+                raise CommandExit(f"could not release {earlier.transaction_id}: {reply.answer}", REFUSED)

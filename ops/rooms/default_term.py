@@ -10,7 +10,7 @@ import click
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.directory import is_cluster
 from ops.log.backup_directory import ROOMS, backup_containing
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 
 term_option = click.option("--term", type=NAME, help="The term (default: the configured one, or the log's only term).")
@@ -31,13 +31,13 @@ def default_term(cluster: ClusterOptions, terms: Collection[str]) -> str:
     if (config := config_of_log(cluster)) is not None:
         return config.term
     if not terms:
-        raise Stopped("the log has no terms up to this point", USAGE)
+        raise CommandExit("the log has no terms up to this point", USAGE)
     if len(terms) > 1:
-        raise Stopped(f"the log has several terms; choose one with --term: {', '.join(terms)}", USAGE)
+        raise CommandExit(f"the log has several terms; choose one with --term: {', '.join(terms)}", USAGE)
     return next(iter(terms))
 
 
 def require_term(term: str, terms: Collection[str]) -> None:
-    """Raise Stopped unless `term` is one of the log's `terms`."""
+    """Raise CommandExit unless `term` is one of the log's `terms`."""
     if term not in terms:
-        raise Stopped(f"there is no term {term}; up to this point the log has: {', '.join(terms) or 'none'}", USAGE)
+        raise CommandExit(f"there is no term {term}; up to this point the log has: {', '.join(terms) or 'none'}", USAGE)

@@ -14,7 +14,7 @@ from ops.rooms.hours_words import when_in_words
 from ops.rooms.reasons import in_words, rooms_in_words
 from ops.rooms.room_ranges import shortened
 from ops.rooms.stories import steps
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
 from ops.web.texts import texts_of
@@ -31,7 +31,7 @@ SHOWN_MAX = 10
 LANGUAGE = "en"
 
 
-class Explained(NamedTuple):
+class ExplainedRequest(NamedTuple):
     """A request, the reason for its result, and the competing requests."""
 
     story: RequestLifecycle
@@ -42,7 +42,7 @@ class Explained(NamedTuple):
 class Explanations(NamedTuple):
     """The newest matching requests, the number of older ones omitted, and the room's status if a room was named."""
 
-    explained: Sequence[Explained]
+    explained: Sequence[ExplainedRequest]
     more: int
     about: str | None
 
@@ -84,7 +84,7 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
 
 
 def _find(history: RequestHistory, what: str) -> Explanations:
-    """Find the transaction, room or program `what`. Raise Stopped if there is none."""
+    """Find the transaction, room or program `what`. Raise CommandExit if there is none."""
     requests = RequestQuery(history)
     stories = sorted(requests.with_id(what), reverse=True)
     about = None
@@ -99,7 +99,7 @@ def _find(history: RequestHistory, what: str) -> Explanations:
             if plain(what) in (plain(one.program), plain(one.asked_as or ""))
         ]  # fmt: skip
         if not stories:
-            raise Stopped(f"no transaction, room or program is called {what!r}", USAGE)
+            raise CommandExit(f"no transaction, room or program is called {what!r}", USAGE)
     explained = [_explained(history, requests, one) for one in stories[:SHOWN_MAX]]
     return Explanations(explained, len(stories[SHOWN_MAX:]), about)
 
@@ -149,13 +149,13 @@ def _room(history: RequestHistory, name: str) -> str | None:
     return next((room for called, room in ids if plain(called) == plain(name)), None)
 
 
-def _explained(history: RequestHistory, requests: RequestQuery, story: RequestLifecycle) -> Explained:
+def _explained(history: RequestHistory, requests: RequestQuery, story: RequestLifecycle) -> ExplainedRequest:
     reason = reason_of(history, story.number)
     others = [other for number in reason.others if (other := requests.story(number)) is not None]
-    return Explained(story, reason, others)
+    return ExplainedRequest(story, reason, others)
 
 
-def _lines(explained: Explained) -> Iterator[str]:
+def _lines(explained: ExplainedRequest) -> Iterator[str]:
     story, say = explained.story, texts_of(LANGUAGE)
     yield f"{printable(story.called)}, {printable(story.faculty)}, term {printable(story.term)}: {story.result}"
     yield f"transaction  {printable(story.transaction_id)}"
@@ -175,7 +175,7 @@ def _lines(explained: Explained) -> Iterator[str]:
         yield f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {asked}{when}, {other.result}"
 
 
-def _fields(explained: Explained) -> dict[str, Any]:
+def _fields(explained: ExplainedRequest) -> dict[str, Any]:
     reason = {**_plain_fields(explained.reason), "in_words": in_words(explained.reason, LANGUAGE)}
     others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explained.others]
     return {**_plain_fields(explained.story), "reason": reason, "others": others}

@@ -12,14 +12,14 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
 from nodes.rooms.lists.rooms import RoomImport
 from ops.rooms.list_files import print_remarks, rooms_in
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from projections.rooms.catalog import LAB
 
 
 def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:
-    """Read a room file and print a summary unless `quiet`. Raise Stopped if the file has errors.
+    """Read a room file and print a summary unless `quiet`. Raise CommandExit if the file has errors.
 
     `reading` holds the values of `room_list_options`.
     """
@@ -35,18 +35,18 @@ def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str
         elif found.notes:
             click.echo(f"`aulario room check` shows {count(len(found.notes), 'note')} on how the file was read")
     if found.catalog is None:
-        raise Stopped(f"{file}: {count(len(found.problems), 'problem')}, and nothing was started", REFUSED)
+        raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}, and nothing was started", REFUSED)
     return found
 
 
 def refuse_others(config: ClusterConfig, found: RoomImport, file: Path, directory: Path) -> None:
-    """Raise Stopped if the cluster was created with different rooms, which only `aulario term open` can replace."""
+    """Raise CommandExit if the cluster was created with different rooms, which only `aulario term open` can replace."""
     began = configured_catalog(config)
     if found.catalog is not None and found.catalog.catalog_id != began.catalog_id:
         where = pasteable_option("--dir", directory)
         start = pasteable_command("up", (), where)
         give = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), where)
-        raise Stopped(
+        raise CommandExit(
             f"the cluster in {directory} was created with other rooms: start it with `{start}`, then load these with "
             f"`{give}`",
             REFUSED,

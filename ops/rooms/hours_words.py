@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.hours import DAYS, SLOT_MINUTES, Hours, by_times, weeks_in
 from projections.rooms.weeks import Weeks, week_texts
 
@@ -13,7 +13,7 @@ _TO: Final = "\N{EN DASH}"
 _JOINED: Final = f"\N{WORD JOINER}{_TO}\N{WORD JOINER}"
 
 
-def hours_in_words(hours: Hours, say: Texts) -> str:
+def hours_in_words(hours: Hours, say: Translations) -> str:
     """Format meeting times in the short form that users can also type: `Lu Mi 8:00–9:50, Vi 10:00–12:00`.
 
     The weeks are appended unless the meetings take place in every week.
@@ -22,18 +22,18 @@ def hours_in_words(hours: Hours, say: Texts) -> str:
     return _in_words(hours, say, lambda days: " ".join(names[DAYS[day]] for day in days))
 
 
-def days_in_words(hours: Hours, say: Texts) -> str:
+def days_in_words(hours: Hours, say: Translations) -> str:
     """Format meeting times with full day names: `Monday and Wednesday 8:00–9:50, Friday 10:00–12:00`."""
     names = say.table("days")
     return _in_words(hours, say, lambda days: listed([names[DAYS[day]] for day in days], say))
 
 
-def when_in_words(hours: Hours, say: Texts) -> str:
+def when_in_words(hours: Hours, say: Translations) -> str:
     """Format meeting times as the end of a sentence: `on Monday 8:00–9:50`, or `all week`."""
     return say("reason.at", hours=days_in_words(hours, say)) if hours else say("reason.all_week")
 
 
-def _in_words(hours: Hours, say: Texts, named: Callable[[Sequence[int]], str]) -> str:
+def _in_words(hours: Hours, say: Translations, named: Callable[[Sequence[int]], str]) -> str:
     text = ", ".join(
         f"{named(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
         for (start, end), days in by_times(hours).items()
@@ -49,7 +49,7 @@ def weeks_in_words(weeks: Weeks) -> str:
     return ", ".join(week_texts(weeks)).replace("-", _TO)
 
 
-def listed(names: Sequence[str], say: Texts) -> str:
+def listed(names: Sequence[str], say: Translations) -> str:
     """Join names with commas, and a translated "and" before the last one."""
     return names[0] if len(names) == 1 else say("reason.both", some=", ".join(names[:-1]), others=names[-1])
 

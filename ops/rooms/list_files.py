@@ -15,7 +15,7 @@ from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
 from nodes.rooms.lists.rooms import RoomImport, read_rooms
 from ops.cluster.directory import FACULTIES, is_cluster
 from ops.cluster.reference import faculty_names
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import columns_option, configuration, sheet_option
 from ops.terminal.output import count, print_table, printable
 from projections.rooms.catalog import CLASSROOM, KINDS, LAB, Room
@@ -52,7 +52,7 @@ def rooms_in(
     sheets: Sequence[str] = (),
     faculties: Mapping[int, str] | None = None,
 ) -> RoomImport:
-    """Read a room file, in which rooms may be reserved for `faculties`. Raise Stopped if it cannot be parsed."""
+    """Read a room file, in which rooms may be reserved for `faculties`. Raise CommandExit if it cannot be parsed."""
     reading: dict[str, Any] = {"columns": columns, "kinds": dict(kinds), "sheets": sheets, "faculties": faculties}
     return read_list(path, lambda data: read_rooms(data, **reading))
 
@@ -72,11 +72,11 @@ def faculties_of(directory: Path, config_file: Path | None = None, number: int |
 
 
 def read_list(path: Path, read: Callable[[bytes], _Read]) -> _Read:
-    """Parse a file's content with `read`. If no table is recognized, raise Stopped and suggest a helpful option."""
+    """Parse a file's content with `read`. If no table is recognized, raise CommandExit and suggest a helpful option."""
     try:
         return read(path.read_bytes())
     except InvalidImportFile as invalid:
-        raise Stopped(f"{path}: {printable(str(invalid))}{_help(invalid)}", REFUSED) from None
+        raise CommandExit(f"{path}: {printable(str(invalid))}{_help(invalid)}", REFUSED) from None
 
 
 def _help(invalid: InvalidImportFile) -> str:

@@ -20,7 +20,7 @@ from ops.log.longest import LogSource, log_options, longest_log, position_text
 from ops.log.reader import batches_until, end_of_reading, opened
 from ops.rooms.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.allocation_output import print_allocations, print_changes
-from ops.terminal.exits import INTEGRITY, USAGE, Stopped
+from ops.terminal.exits import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
 from ops.terminal.progress import progress
@@ -105,14 +105,14 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
         commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, at)
         since_seq = None if since is None else since.resolve(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
-            raise Stopped(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
+            raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
         replayed = VerifiedReplay()
         for batches in _in_chunks(batches_until(log, 1, end_seq)):
             if not replayed.history.terms:
                 _refuse_other_application(source, batches)
             if broken := replayed.apply(batches):
                 where = f"the log in {source.data_dir} breaks a rule at seq {broken.seq}"
-                raise Stopped(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
+                raise CommandExit(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
             report(replayed.history.seq, end_seq)
             yield replayed.history.seq
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
@@ -137,4 +137,4 @@ def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
 def _refuse_other_application(source: LogSource, batches: Iterable[Batch]) -> None:
     if others := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
         what = f"{source.data_dir} holds a log of the application {min(others)!r}, not of rooms"
-        raise Stopped(f"{what}; verify it with aulario audit check", USAGE)
+        raise CommandExit(f"{what}; verify it with aulario audit check", USAGE)

@@ -13,7 +13,7 @@ from nodes.transport.sockets import Context
 from ops.log.longest import from_longest_log
 from ops.rooms.ask_faculty import FOR_WHOLE_WEEK, lacks_hours
 from ops.rooms.slips import is_yes
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import in_a_row, printable
 from projections.rooms.chronicle import RequestHistory
@@ -24,7 +24,7 @@ from projections.rooms.limits import HOLD_MS_MAX
 def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
     """Look up a program's id in the newest log on this machine.
 
-    Raise Stopped if the program is unknown, because only its faculty can assign an id.
+    Raise CommandExit if the program is unknown, because only its faculty can assign an id.
     """
 
     def number(history: RequestHistory) -> int | None:
@@ -34,7 +34,7 @@ def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> in
     found = from_longest_log(cluster, RequestHistory(), number)
     if found is None:
         known = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
-        raise Stopped(f"{known}: send its first request without --review", REFUSED)
+        raise CommandExit(f"{known}: send its first request without --review", REFUSED)
     return found
 
 

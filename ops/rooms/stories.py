@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from ops.rooms.reasons import asked_in_words
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.chronicle import CONFIRMED, DENIED, EXPIRED, REJECTED
 from projections.rooms.listing import SAMPLES_REPLACED
 from projections.rooms.requests import EndEvent, RequestLifecycle
@@ -19,7 +19,7 @@ _OWN_REASONS: Final = {
 """Translation keys for the release reasons that Aulario itself writes to the log."""
 
 
-class Step(NamedTuple):
+class LifecycleStep(NamedTuple):
     """One event in a request's lifecycle: its sequence number, log time and description."""
 
     seq: int
@@ -27,34 +27,38 @@ class Step(NamedTuple):
     sentence: str
 
 
-def steps(story: RequestLifecycle, say: Texts) -> Iterator[Step]:
+def steps(story: RequestLifecycle, say: Translations) -> Iterator[LifecycleStep]:
     """Yield the steps of a request's lifecycle in order."""
     asked = asked_in_words(say, story.asked_classrooms, story.asked_labs, story.fit)
-    yield Step(*story.decided, say("story.fewer" if story.partial else "story.asked", rooms=asked))
+    yield LifecycleStep(*story.decided, say("story.fewer" if story.partial else "story.asked", rooms=asked))
     if story.result == DENIED:
-        yield Step(*story.decided, say("story.denied"))
+        yield LifecycleStep(*story.decided, say("story.denied"))
         return
-    yield Step(*story.decided, say("story.proposed", count=len(story.classrooms) + len(story.labs) + len(story.mobile)))
+    yield LifecycleStep(
+        *story.decided, say("story.proposed", count=len(story.classrooms) + len(story.labs) + len(story.mobile))
+    )
     if story.answered is not None:
         answer = story.result if story.result in (REJECTED, EXPIRED) else CONFIRMED
-        yield Step(*story.answered, say(f"story.{answer}"))
+        yield LifecycleStep(*story.answered, say(f"story.{answer}"))
     for seq, ts_us, _, reason, room, to in story.corrections:
-        yield Step(seq, ts_us, say("story.moved" if to else "story.given_back", room=room, to=to, reason=reason))
+        yield LifecycleStep(
+            seq, ts_us, say("story.moved" if to else "story.given_back", room=room, to=to, reason=reason)
+        )
     if story.ended is not None:
         is_own = story.ended.actor == f"faculty:{story.faculty_id}"
         who = story.faculty if is_own else actor_in_words(story.ended.actor, say)
         reason = reason_in_words(story.ended, say)
         why = f": {reason}" if reason else "."
-        yield Step(*story.ended[:2], say(f"story.{story.result}", who=who, why=why))
+        yield LifecycleStep(*story.ended[:2], say(f"story.{story.result}", who=who, why=why))
 
 
-def reason_in_words(ending: EndEvent, say: Texts) -> str:
+def reason_in_words(ending: EndEvent, say: Translations) -> str:
     """Return the reason for a release, or an empty string. Only Aulario's own reasons are translated."""
     reason = ending.reason or ""
     return say(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
 
 
-def actor_in_words(actor: str, say: Texts) -> str:
+def actor_in_words(actor: str, say: Translations) -> str:
     """Return the display name of an event's actor, such as `Operación (ana)`."""
     kind, _, name = actor.partition(":")
     called = say(f"people.{kind}")

@@ -15,7 +15,7 @@ from ops.log.longest import from_longest_log, log_options
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
 from ops.rooms.calendar_file import COLUMNS, ICS, calendar_file, row_of
 from ops.rooms.default_term import default_term, require_term, term_option
-from ops.terminal.exits import USAGE, Stopped
+from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.chronicle import RequestHistory
@@ -95,7 +95,7 @@ def week(
 def _week(
     history: RequestHistory, term: str, room: str | None, building: str | None, program: str | None
 ) -> Sequence[Meeting]:
-    """Return the meetings that match the filters. Raise Stopped for an unknown term, room, building or program."""
+    """Return the meetings that match the filters. Raise CommandExit for an unknown term, room, building or program."""
     require_term(term, history.terms)
     rooms = history.terms[term].catalog.single
     return week_of(
@@ -107,10 +107,10 @@ def _week(
 
 
 def _resolve_name(what: str, typed: str | None, names: Iterable[str]) -> str | None:
-    """Return the entry of `names` that matches `typed`, ignoring spelling variants. Raise Stopped if none does."""
+    """Return the entry of `names` that matches `typed`, ignoring spelling variants. Raise CommandExit if none does."""
     if typed is None or typed in names:
         return typed
     found = next((name for name in names if spelling(name) == spelling(typed)), None)
     if found is None:
-        raise Stopped(f"there is no {what} {typed}", USAGE)
+        raise CommandExit(f"there is no {what} {typed}", USAGE)
     return found

@@ -23,18 +23,18 @@ READER_LEFT = 141
 """The status that a shell reports for a program killed by SIGPIPE."""
 
 
-class Stopped(Exception):
+class CommandExit(Exception):
     """Abort a command: the message is printed to stderr and the process exits with `exit_code`."""
 
     def __init__(self, sentence: str, exit_code: int) -> None:
         super().__init__(sentence)
         self.exit_code = exit_code
 
-    def __reduce__(self) -> tuple[type[Stopped], tuple[str, int]]:
+    def __reduce__(self) -> tuple[type[CommandExit], tuple[str, int]]:
         return type(self), (str(self), self.exit_code)  # pickled when a child process sends it to its parent
 
 
-class OutputLost(Exception):
+class StdoutWriteFailed(Exception):
     """Writing to stdout failed, because the disk is full or the stream is closed.
 
     With `reader_left` (a broken pipe, as with `| head`), the command exits without a message.
@@ -72,7 +72,7 @@ _BAD_PATH_ERRNOS = frozenset({
 
 def ending(error: Exception) -> tuple[str, int] | None:
     """Return the message and exit status for an expected or operating system error, or None for a bug."""
-    if isinstance(error, Stopped):
+    if isinstance(error, CommandExit):
         return str(error), error.exit_code
     if isinstance(error, EsError):
         return str(error), _EXIT_CODES.get(error.code, REFUSED)
@@ -97,7 +97,7 @@ def leave_with(command: Callable[[], object]) -> NoReturn:
     exit_code = _exit_code_of(command)
     try:
         sys.stdout.flush()
-    except OutputLost as lost:
+    except StdoutWriteFailed as lost:
         exit_code = exit_code or _report_lost_output(lost)
     gc.freeze()  # skip the full garbage collection at interpreter shutdown
     sys.exit(exit_code)
@@ -107,7 +107,7 @@ def _exit_code_of(command: Callable[[], object]) -> int:
     try:
         result = command()
         return result if isinstance(result, int) else OK
-    except OutputLost as lost:
+    except StdoutWriteFailed as lost:
         return _report_lost_output(lost)
     except click.Abort:
         return INTERRUPTED
@@ -123,7 +123,7 @@ def _exit_code_of(command: Callable[[], object]) -> int:
         return exit_code
 
 
-def _report_lost_output(lost: OutputLost) -> int:
+def _report_lost_output(lost: StdoutWriteFailed) -> int:
     if not lost.is_silent:
         click.echo(f"Error: the output was lost: {lost}", err=True)
     return lost.exit_code

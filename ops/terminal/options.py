@@ -18,7 +18,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
 from ops.cluster.directory import config_in_force
 from ops.cluster.reference import faculty_names
-from ops.terminal.exits import REFUSED, UNREACHABLE, Stopped, ending
+from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit, ending
 from ops.terminal.time_zone import show_times_in
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -171,7 +171,7 @@ def _restart_on_failure(command: Command) -> Command:
                 traceback.print_exception(error)
                 raise click.exceptions.Exit(UNREACHABLE) from None
             if isinstance(error, OSError) and known[1] == REFUSED:
-                raise Stopped(known[0], UNREACHABLE) from None
+                raise CommandExit(known[0], UNREACHABLE) from None
             raise
 
     wrapped: Any = update_wrapper(run, command)

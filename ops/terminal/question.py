@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from ops.terminal.exits import REFUSED, Stopped
+from ops.terminal.exits import REFUSED, CommandExit
 
 yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 
@@ -14,11 +14,11 @@ yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmati
 def confirmed(question: str, yes: bool) -> None:
     """Ask for confirmation unless `yes` is set.
 
-    Raise Stopped if the user declines, and click.UsageError if stdin is not a terminal.
+    Raise CommandExit if the user declines, and click.UsageError if stdin is not a terminal.
     """
     if yes:
         return
     if not sys.stdin.isatty():
         raise click.UsageError("cannot ask for confirmation without a terminal: add --yes")
     if not click.confirm(question, err=True):
-        raise Stopped("nothing was done", REFUSED)
+        raise CommandExit("nothing was done", REFUSED)

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from nodes.rooms.clients.interrupts import interruptible, only_while_waiting
-from ops.terminal.exits import OK, UNREACHABLE, OutputLost
+from ops.terminal.exits import OK, UNREACHABLE, StdoutWriteFailed
 
 
 class _Stream(io.FileIO):
@@ -39,7 +39,7 @@ class _Stream(io.FileIO):
 
 class _Stdout(_Stream):
     def _on_error(self, error: OSError) -> None:
-        raise OutputLost(f"stdout: {error.strerror}", reader_left=isinstance(error, BrokenPipeError)) from None
+        raise StdoutWriteFailed(f"stdout: {error.strerror}", reader_left=isinstance(error, BrokenPipeError)) from None
 
 
 class _AtomicStdout(_Stdout):
@@ -67,7 +67,7 @@ class _SignalSafeBuffer(io.BufferedWriter):
 
 
 def ready_streams() -> None:
-    """Replace stdout and stderr so that lost output raises OutputLost and unencodable characters are escaped.
+    """Replace stdout and stderr so that lost output raises StdoutWriteFailed and unencodable characters are escaped.
 
     A closed standard descriptor is opened read-only on /dev/null; otherwise the next file opened would reuse it.
     """
@@ -90,12 +90,12 @@ def _text(stream: Any, before: Any, errors: str) -> io.TextIOWrapper:
 
 
 def rest(seconds: float) -> None:
-    """Flush stdout and sleep. Raise OutputLost if the reader closes stdout in the meantime."""
+    """Flush stdout and sleep. Raise StdoutWriteFailed if the reader closes stdout in the meantime."""
     sys.stdout.flush()
     stdout = select.poll()
     stdout.register(1, 0)  # no events requested, so poll reports only errors and hang-ups
     if stdout.poll(seconds * 1_000):
-        raise OutputLost("stdout: closed by the reader", reader_left=True)
+        raise StdoutWriteFailed("stdout: closed by the reader", reader_left=True)
 
 
 @contextmanager
@@ -108,5 +108,5 @@ def telling(outcome: str, exit_code: int = OK) -> Iterator[None]:
     try:
         yield
         sys.stdout.flush()
-    except OutputLost as lost:
-        raise OutputLost(f"{lost}; {outcome}", exit_code or UNREACHABLE) from None
+    except StdoutWriteFailed as lost:
+        raise StdoutWriteFailed(f"{lost}; {outcome}", exit_code or UNREACHABLE) from None

@@ -92,7 +92,7 @@ def link(directory: Path, speaker: Principal | None) -> None:
     config = config_in_force(directory)
     if speaker is not None and config.security == CURVE:
         load_secret(config.keys, speaker)  # raises if the key is missing
-    from ops.web.people import People
+    from ops.web.people import UserSessions
 
-    People(config, directory).own_key("" if speaker is None else str(speaker))  # raises if the key is missing
+    UserSessions(config, directory).own_key("" if speaker is None else str(speaker))  # raises if the key is missing
     click.echo(new_link(directory, config, "" if speaker is None else str(speaker)))

@@ -44,11 +44,11 @@ class Freshness(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
-class LeftBehind(Exception):
+class UpdatesMissed(Exception):
     """A page's cursor is not in the ring buffer, so the page must reload."""
 
 
-class Hub:
+class LiveUpdateHub:
     """Collect changes and stream them to open pages as frames. Use it only from the event loop thread."""
 
     def __init__(self, freshness: Callable[[], Freshness]) -> None:
@@ -95,10 +95,10 @@ class Hub:
         self._emitted.set()
 
     async def after(self, place: str) -> AsyncIterator[str]:
-        """Yield the frames after cursor `place` as they are emitted, until the hub is closed. Raises LeftBehind."""
+        """Yield the frames after cursor `place` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
         run_id, _, number = place.partition("-")
         if run_id != self._run_id or not number.isdecimal() or int(number) > self._next:
-            raise LeftBehind
+            raise UpdatesMissed
         wanted = int(number)
         while not self._is_closed:
             if wanted == self._next:
@@ -106,7 +106,7 @@ class Hub:
                 continue
             oldest = self._next - len(self._frames)
             if wanted < oldest:
-                raise LeftBehind
+                raise UpdatesMissed
             frame = self._frames[wanted - oldest]
             wanted += 1
             yield frame

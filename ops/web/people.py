@@ -43,7 +43,7 @@ ROLES: Final = ("operator", "auditor", "faculty", "program")
 """Principal kinds that people can act as, in order of preference for a session's key."""
 
 
-class Person(NamedTuple):
+class SignedInUser(NamedTuple):
     """A signed-in person: either a session tied to the key of `principal`, or a `name` authenticated by the proxy."""
 
     principal: Principal | None
@@ -59,7 +59,7 @@ class Person(NamedTuple):
         )
 
 
-class People:
+class UserSessions:
     """Authenticate the users of a cluster's web interface and record their actions."""
 
     def __init__(self, config: ClusterConfig, directory: Path) -> None:
@@ -83,12 +83,12 @@ class People:
         if alone is None:
             return None
         owner, fingerprint = self.own_key(alone)
-        self.note(Person(owner, fingerprint, ()), "signed in")
+        self.note(SignedInUser(owner, fingerprint, ()), "signed in")
         cookie = self._signer.dumps([str(owner), fingerprint, bool(alone)])
         assert isinstance(cookie, str)
         return cookie
 
-    def person(self, cookie: str) -> Person | None:
+    def person(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         try:
             text, fingerprint, is_alone = self._signer.loads(cookie, max_age=SESSION_S)
@@ -97,19 +97,19 @@ class People:
             return None
         if not self._is_allowed(owner, fingerprint):
             return None
-        return Person(owner, fingerprint, (owner,) if is_alone else self._local_principals())
+        return SignedInUser(owner, fingerprint, (owner,) if is_alone else self._local_principals())
 
-    def named(self, name: str) -> Person:
-        """Return the Person for a user name authenticated by the university's proxy."""
+    def named(self, name: str) -> SignedInUser:
+        """Return the SignedInUser for a user name authenticated by the university's proxy."""
         listed = self._named.get(composed(name), ())
         chat_roles = tuple(who for who in listed if who.kind in PERSONS)
-        return Person(None, "", (*(who for who in self._local_principals() if who in listed), *chat_roles), name)
+        return SignedInUser(None, "", (*(who for who in self._local_principals() if who in listed), *chat_roles), name)
 
-    def lasts(self, person: Person) -> bool:
+    def lasts(self, person: SignedInUser) -> bool:
         """Return whether a person's session is still valid, that is, its key has not been revoked."""
         return person.principal is None or self._is_allowed(person.principal, person.fingerprint)
 
-    def note(self, person: Person, act: str, **details: Any) -> None:
+    def note(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError."""
         who = {"at": datetime.now(UTC).isoformat(timespec="milliseconds"), "who": person.name or str(person.principal)}
         line = json.dumps(who | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)

@@ -15,13 +15,13 @@ from es.durability import naming
 from nodes.config.cluster import CHAT, HOST, ClusterConfig
 from ops.cluster.directory import is_cluster
 from ops.cluster.running import interrupt_on_signals
-from ops.terminal.exits import UNREACHABLE, Stopped
-from ops.web.hub import Hub
-from ops.web.people import People
-from ops.web.rooms.follower import Follower
+from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.web.hub import LiveUpdateHub
+from ops.web.people import UserSessions
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.part import part
-from ops.web.rooms.plan import Plans
-from ops.web.server import Part, build
+from ops.web.rooms.plan import RoomMaps
+from ops.web.server import WebApp, build
 
 GRACE_S = 3
 PING_S, PONG_WITHIN_S = 2.0, 4.0
@@ -34,7 +34,7 @@ MESSAGE_BYTES_MAX = 32 << 10
 class _WebServer(uvicorn.Server):
     """A uvicorn server that shuts down promptly even while pages are connected."""
 
-    def __init__(self, config: uvicorn.Config, hub: Hub) -> None:
+    def __init__(self, config: uvicorn.Config, hub: LiveUpdateHub) -> None:
         super().__init__(config)
         self._hub = hub
 
@@ -44,12 +44,12 @@ class _WebServer(uvicorn.Server):
 
 
 def listening(port: int) -> socket.socket:
-    """Open the listening socket for browsers on this machine. Raises Stopped if the port cannot be bound."""
+    """Open the listening socket for browsers on this machine. Raises CommandExit if the port cannot be bound."""
     try:
         return socket.create_server((HOST, port))
     except OSError as error:
         why = os.strerror(error.errno or 0)
-        raise Stopped(f"the web server cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
+        raise CommandExit(f"the web server cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
 
 
 def _listen_for_proxy(path: Path) -> socket.socket:
@@ -72,30 +72,33 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     return listener
 
 
-def _parts(directory: Path, config: ClusterConfig) -> Sequence[Part]:
+def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
     """Return the rooms web application, and the chat's if the cluster has a chat. Raises ConfigError or OSError."""
-    follower = Follower(config)
+    follower = LogFollower(config)
     rooms = part(config, directory, follower)
     if not is_cluster(directory / CHAT):
         return [rooms]
     from ops.chat.founding import place_of
     from ops.web.chat import part as chat
-    from ops.web.chat.announcer import Announcer
-    from ops.web.chat.conversation import Shared
+    from ops.web.chat.announcer import RoomAnnouncer
+    from ops.web.chat.conversation import SharedChatState
     from ops.web.chat.program_rooms import ProgramRooms
-    from ops.web.chat.sendings import Sendings
+    from ops.web.chat.sendings import SendDeduplicator
 
     place = place_of(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]
-    plans = Plans(follower, config)
-    announcer = Announcer(follower, plans, place)
-    return [rooms, chat.part(Shared(place, ProgramRooms(follower, plans, programs), announcer, Sendings()))]
+    plans = RoomMaps(follower, config)
+    announcer = RoomAnnouncer(follower, plans, place)
+    return [
+        rooms,
+        chat.part(SharedChatState(place, ProgramRooms(follower, plans, programs), announcer, SendDeduplicator())),
+    ]
 
 
 def serve(directory: Path, config: ClusterConfig, port: socket.socket) -> None:
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
-    app, hub = build(_parts(directory, config), People(config, directory), config.web.hosts)
+    app, hub = build(_parts(directory, config), UserSessions(config, directory), config.web.hosts)
     listeners = [port] if config.web.socket is None else [port, _listen_for_proxy(config.web.socket)]
     settings = uvicorn.Config(
         app, log_config=None, access_log=False, server_header=False, proxy_headers=False,

@@ -1,4 +1,4 @@
-"""Build the ASGI application from each application's pages (a `Part`), and render templates."""
+"""Build the ASGI application from each application's pages (a `WebApp`), and render templates."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from ops.terminal.time_zone import zone_name
 from ops.web import sessions
 from ops.web.guards import guarded
-from ops.web.hub import Freshness, Hub, LeftBehind, shown
-from ops.web.people import People
+from ops.web.hub import Freshness, LiveUpdateHub, UpdatesMissed, shown
+from ops.web.people import UserSessions
 from ops.web.sessions import LOAD_ANEW, person_of
-from ops.web.texts import LANGUAGES, Texts, clock, day, moment, texts_of
+from ops.web.texts import LANGUAGES, Translations, clock, day, moment, texts_of
 
 HERE: Final = Path(__file__).parent
 LIVE: Final = Freshness("live")
 _WORST_FIRST: Final = ("silent", "reading", "live")
 
 
-class Entry(NamedTuple):
+class NavigationEntry(NamedTuple):
     """A navigation link: its path and the translation key of its label."""
 
     path: str
@@ -42,7 +42,7 @@ class Entry(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class WebApp:
     """The pages of one application.
 
         folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
@@ -55,8 +55,8 @@ class Part:
     name: str
     folder: Path
     routes: Sequence[BaseRoute]
-    navigation: Sequence[Entry] = ()
-    running: Callable[[Hub], AbstractAsyncContextManager[None]] | None = None
+    navigation: Sequence[NavigationEntry] = ()
+    running: Callable[[LiveUpdateHub], AbstractAsyncContextManager[None]] | None = None
     freshness: Callable[[], Freshness] | None = None
     read_seq: Callable[[], int] | None = None
     search: str | None = None
@@ -64,16 +64,16 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class SiteContext:
     """State shared by all pages, available as `request.app.state.site`."""
 
-    parts: Sequence[Part]
-    people: People
-    hub: Hub = field(init=False)
+    parts: Sequence[WebApp]
+    people: UserSessions
+    hub: LiveUpdateHub = field(init=False)
     templates: Environment = field(init=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "hub", Hub(self.freshness))
+        object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
         object.__setattr__(self, "templates", _templates(self.parts))
 
     def freshness(self) -> Freshness:
@@ -83,9 +83,9 @@ class Site:
         return worst._replace(warnings=tuple(warning for state in states for warning in state.warnings))
 
 
-def build(parts: Sequence[Part], people: People, hosts: Iterable[str] = ()) -> tuple[ASGIApp, Hub]:
+def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = ()) -> tuple[ASGIApp, LiveUpdateHub]:
     """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
-    site = Site(parts, people)
+    site = SiteContext(parts, people)
     others = [part.own_people for part in parts if part.own_people]
     app = Starlette(
         routes=[
@@ -97,7 +97,7 @@ def build(parts: Sequence[Part], people: People, hosts: Iterable[str] = ()) -> t
             *(_static(f"/static/{part.name}", part.folder) for part in parts),
             _static("/static", HERE),
         ],
-        middleware=[Middleware(sessions.Gate, people=people, others=others)],
+        middleware=[Middleware(sessions.LoginRequiredMiddleware, people=people, others=others)],
         exception_handlers={HTTPException: _http_error, Exception: _server_error},
         lifespan=_lifespan,
     )
@@ -116,11 +116,11 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
         zone                 the name of the time zone
-        person               the signed-in person (ops.web.people.Person), or None
+        person               the signed-in person (ops.web.people.SignedInUser), or None
         asked_for            the query parameters
         navigation, state, place, language, here, search     used by base.html
     """
-    site: Site = request.app.state.site
+    site: SiteContext = request.app.state.site
     texts = texts_in(request)
     path = request.url.path
     entries = [entry for part in site.parts for entry in part.navigation]
@@ -136,7 +136,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
     return HTMLResponse(site.templates.get_template(template).render(shared | values), status)
 
 
-def texts_in(request: HTTPConnection) -> Texts:
+def texts_in(request: HTTPConnection) -> Translations:
     """Return the translations for the language that the reader selected, or else the browser's preferred one."""
     return texts_of(sessions.language_of(request))
 
@@ -145,7 +145,7 @@ def _static(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
-def _templates(parts: Sequence[Part]) -> Environment:
+def _templates(parts: Sequence[WebApp]) -> Environment:
     app_loader = PrefixLoader({part.name: FileSystemLoader(part.folder / "templates") for part in parts})
     return Environment(
         loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
@@ -155,7 +155,7 @@ def _templates(parts: Sequence[Part]) -> Environment:
 
 @asynccontextmanager
 async def _lifespan(app: Starlette) -> AsyncIterator[None]:
-    site: Site = app.state.site
+    site: SiteContext = app.state.site
     broadcaster = asyncio.create_task(site.hub.run())
     async with AsyncExitStack() as stack:
         for part in site.parts:
@@ -169,23 +169,23 @@ async def _lifespan(app: Starlette) -> AsyncIterator[None]:
 
 async def _status(request: Request) -> Response:
     """Serve this process's status, in the format shared by all cluster processes."""
-    parts: Sequence[Part] = request.app.state.site.parts
+    parts: Sequence[WebApp] = request.app.state.site.parts
     read = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
     return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read})
 
 
 async def _redirect_home(request: Request) -> Response:
-    site: Site = request.app.state.site
+    site: SiteContext = request.app.state.site
     return RedirectResponse(site.parts[0].navigation[0].path, 303)
 
 
 async def _live(websocket: WebSocket) -> None:
     """Stream live updates to a page, starting after the cursor in its `from` query parameter."""
-    site: Site = websocket.app.state.site
+    site: SiteContext = websocket.app.state.site
     person = person_of(websocket)
     await websocket.accept()
     try:
-        with suppress(LeftBehind):
+        with suppress(UpdatesMissed):
             async for frame in site.hub.after(websocket.query_params.get("from", "")):
                 if person is None or not site.people.lasts(person):
                     break

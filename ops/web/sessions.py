@@ -16,7 +16,7 @@ from starlette.websockets import WebSocket
 
 from ops.web.forms import form_of
 from ops.web.guards import is_from_proxy
-from ops.web.people import SESSION_S, People, Person
+from ops.web.people import SESSION_S, SignedInUser, UserSessions
 from ops.web.texts import LANGUAGES, wanted_language
 
 SIGN_IN: Final = "/entrar"
@@ -41,10 +41,10 @@ _YEAR_S: Final = 365 * 24 * 3600
 Page = Callable[..., Response]
 
 
-class Gate:
+class LoginRequiredMiddleware:
     """ASGI middleware that identifies the person, and redirects unauthenticated requests to the sign-in page."""
 
-    def __init__(self, app: ASGIApp, people: People, others: Sequence[str] = ()) -> None:
+    def __init__(self, app: ASGIApp, people: UserSessions, others: Sequence[str] = ()) -> None:
         """Wrap `app`. `others` lists path prefixes under which an application does its own authentication."""
         self._app = app
         self._people = people
@@ -68,7 +68,7 @@ class Gate:
             where = f"{SIGN_IN}?to={quote(local(wanted), safe='/')}{'&' + UNSENT if is_form else ''}"
             await RedirectResponse(where, 303)(scope, receive, send)
 
-    def _person(self, connection: HTTPConnection) -> Person | None:
+    def _person(self, connection: HTTPConnection) -> SignedInUser | None:
         name = connection.headers.get(USER_HEADER)
         if name and is_from_proxy(connection.scope):
             return self._people.named(_decode_header(name))
@@ -83,9 +83,9 @@ def _decode_header(value: str) -> str:
         return value
 
 
-def person_of(connection: HTTPConnection) -> Person | None:
+def person_of(connection: HTTPConnection) -> SignedInUser | None:
     """Return the signed-in person. It is never None on routes that require a session."""
-    person: Person | None = getattr(connection.state, "person", None)
+    person: SignedInUser | None = getattr(connection.state, "person", None)
     return person
 
 
@@ -105,7 +105,7 @@ def routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
     def render_form(request: Request, status: int, to: str, typed: str = "", error: str | None = None) -> Response:
-        people: People = request.state.people
+        people: UserSessions = request.state.people
         return page(request, "sign_in.html", status, to=to, typed=typed, error=error, link_command=people.link_command)
 
     async def show_form(request: Request) -> Response:
@@ -116,7 +116,7 @@ def routes(page: Page) -> Sequence[BaseRoute]:
 
     async def sign_in(request: Request) -> Response:
         form = await form_of(request)
-        people: People = request.state.people
+        people: UserSessions = request.state.people
         to = str(form.get("to", "/"))
         typed = str(form.get("code", ""))
         cookie = await run_in_threadpool(people.sign_in, typed)

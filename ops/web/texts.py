@@ -25,7 +25,7 @@ _NUMBERS: Final = {"es": str.maketrans({",": "\N{NARROW NO-BREAK SPACE}", ".": "
 _EMPHASIS: Final = re.compile(r"\*(.+?)\*")
 
 
-class Texts:
+class Translations:
     """The message catalog of one language. Keys are dotted paths, as in `say("session.title")`."""
 
     def __init__(self, language: str, tables: Mapping[str, Any]) -> None:
@@ -70,10 +70,10 @@ class Texts:
 
 
 @cache
-def texts_of(language: str) -> Texts:
+def texts_of(language: str) -> Translations:
     """Return the message catalog for one of LANGUAGES."""
     text = resources.files("ops").joinpath(f"data/web.{language}.toml").read_text(encoding="utf-8")
-    return Texts(language, tomllib.loads(text))
+    return Translations(language, tomllib.loads(text))
 
 
 def wanted_language(accepted: str) -> str:

@@ -12,7 +12,7 @@ import pytest
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.config.file import render
 from nodes.rooms.cluster_keys import ensure_keys
-from ops.lab.drills.tcp_relay import Relay
+from ops.lab.drills.tcp_relay import TcpRelay
 from tests.process.running_cluster import RunningCluster, wait_for
 from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import Clients, new_id
@@ -23,7 +23,7 @@ PATTERNS = ("async", "lbb")
 class Outage:
     """A faculty whose every connection to the servers goes through relays, and those relays."""
 
-    def __init__(self, faculty: FacultyConfig, requests: list[Relay], heartbeats: list[Relay]) -> None:
+    def __init__(self, faculty: FacultyConfig, requests: list[TcpRelay], heartbeats: list[TcpRelay]) -> None:
         self.faculty = faculty
         self.requests = requests
         self._all = [*requests, *heartbeats]
@@ -39,13 +39,13 @@ class Outage:
             relay.restore()
 
 
-def _relay(stack: ExitStack, endpoint: str) -> tuple[Relay, str]:
-    relay = Relay(int(endpoint.rpartition(":")[2]))
+def _relay(stack: ExitStack, endpoint: str) -> tuple[TcpRelay, str]:
+    relay = TcpRelay(int(endpoint.rpartition(":")[2]))
     stack.callback(relay.close)
     return relay, f"tcp://127.0.0.1:{relay.port}"
 
 
-def _relayed(stack: ExitStack, config: ClusterConfig) -> tuple[ClusterConfig, list[Relay], list[Relay]]:
+def _relayed(stack: ExitStack, config: ClusterConfig) -> tuple[ClusterConfig, list[TcpRelay], list[TcpRelay]]:
     requests, heartbeats, servers = [], [], []
     for server in config.servers:
         to_requests, requests_endpoint = _relay(stack, server.requests)

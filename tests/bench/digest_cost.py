@@ -25,7 +25,7 @@ from es.replication.digests import INTERVAL_US
 from nodes.config.cluster import DEFAULT_SECURITY
 from ops.cluster.observe import observe
 from ops.cluster.state_digests import agreement
-from ops.cluster.supervisor import PLAIN, Surroundings
+from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from tests.bench.bench_cluster import PER_TERM, bench_cluster
 from tests.bench.digest_switch import has_digests
@@ -111,9 +111,9 @@ def digest_cost(in_flight: str, seconds: float, runs: int, output: str) -> None:
 def _run(load: int, seconds: float, samples: Samples) -> None:
     with TemporaryDirectory(prefix="aulario-digests-") as place:
 
-        def surroundings(name: str) -> Surroundings:
+        def surroundings(name: str) -> LaunchOptions:
             prefix = sys.executable, "-P", "-m", "tests.bench.digest_switch", f"{place}/{name}"
-            return Surroundings(prefix) if name.startswith("server-") else PLAIN
+            return LaunchOptions(prefix) if name.startswith("server-") else PLAIN
 
         def reports() -> list[dict[str, float]]:
             path = Path(place, "server-a")

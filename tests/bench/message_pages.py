@@ -23,7 +23,7 @@ from ops.cluster.observe import fetch_status
 from ops.lab.report.usage import processor_s
 from ops.lab.scratch import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.chat.people import ChatPeople
+from ops.web.chat.people import ChatUserSessions
 from ops.web.command import page_url
 from tests.bench.load import percentile
 from tests.bench.open_pages import own_mb
@@ -68,7 +68,7 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
     place, url = place_of(running.directory), page_url(running.config)
     names = [f"page {number}" for number in range(pages + 1)]
     await asyncio.to_thread(add_people, place, USER, dict.fromkeys(names, (GROUP,)))
-    people, gate, pid = ChatPeople(place), asyncio.Semaphore(AT_ONCE), (fetch_status(url) or {})["pid"]
+    people, gate, pid = ChatUserSessions(place), asyncio.Semaphore(AT_ONCE), (fetch_status(url) or {})["pid"]
 
     async def opened(name: str) -> OpenPage:
         cookie = people.sign_in(name, people.new_code(Principal(USER, name)))

@@ -18,7 +18,7 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import DEFAULT_SECURITY, SECURITY
-from ops.cluster.supervisor import PLAIN, Surroundings
+from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from tests.bench.bench_cluster import bench_cluster, run_load
 from tests.bench.metrics_switch import Slice
@@ -62,8 +62,8 @@ def _run(load: int, seconds: float, connections: int, security: str) -> list[Sli
     with NamedTemporaryFile(prefix="aulario-slices-") as slices:
         prefix = (sys.executable, "-P", "-m", "tests.bench.metrics_switch", slices.name)
 
-        def surroundings(process: str) -> Surroundings:
-            return Surroundings(prefix=prefix) if process == "server-a" else PLAIN
+        def surroundings(process: str) -> LaunchOptions:
+            return LaunchOptions(prefix=prefix) if process == "server-a" else PLAIN
 
         with bench_cluster(security, connections, surroundings=surroundings) as cluster:
             run_load(cluster, load, seconds, connections)

@@ -6,19 +6,19 @@ from collections.abc import Callable
 
 import pytest
 
-from ops.lab.outcome import NotPermitted, Outcome
+from ops.lab.outcome import CheckResult, UnsupportedHost
 
-Instrument = Callable[[int, int], Outcome]
+Instrument = Callable[[int, int], CheckResult]
 
 
 @pytest.fixture
-def proven() -> Callable[[Instrument, int], Outcome]:
+def proven() -> Callable[[Instrument, int], CheckResult]:
     """Runs an instrument a fixed number of times, always the same; fails with what to type to see it again."""
 
-    def run(instrument: Instrument, count: int) -> Outcome:
+    def run(instrument: Instrument, count: int) -> CheckResult:
         try:
             outcome = instrument(count, 20_240)
-        except NotPermitted as why:
+        except UnsupportedHost as why:
             print(f"skipped: {why}")  # noqa: T201
             pytest.skip(str(why))
         assert not outcome.failures, "\n".join(f"{one.what}\nreplay: {one.replay}" for one in outcome.failures)

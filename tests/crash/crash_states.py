@@ -27,7 +27,7 @@ from es.log.last_write import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE
 from es.log.verify import verify
 from nodes.process.parent import die_with_parent
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.crash_model import CrashPoint, crash_points, image
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_at
@@ -59,11 +59,11 @@ class BrokenState(NamedTuple):
     fault: LogFault
 
 
-def crash_states(count: int, seed: int) -> Outcome:
+def crash_states(count: int, seed: int) -> CheckResult:
     """At least `count` states of histories drawn from `seed`, and the two controls before them."""
     began_s = time.monotonic()
     details: dict[str, Any] = {"seed": seed, "verified page by page": f"1 in {VERIFIED_SHARE}"}
-    failures: list[Failure] = []
+    failures: list[CheckFailure] = []
     runs = points_met = calls_met = 0
     with scratch() as directory:
         library = compiled(directory)
@@ -71,7 +71,7 @@ def crash_states(count: int, seed: int) -> Outcome:
             kinds = _control(control, library, directory, seed)
             details[f"control: {control}"] = dict(kinds)
             if not kinds or kinds["altered"]:
-                failures.append(Failure(f"control {control}: unnoticed or served altered", replay(NAME, 1, seed)))
+                failures.append(CheckFailure(f"control {control}: unnoticed or served altered", replay(NAME, 1, seed)))
         while runs < count:
             episode = seed + runs // STATES_AN_EPISODE
             calls = recorded(library, directory / f"{episode}", episode, WRITES_AN_EPISODE)
@@ -79,11 +79,11 @@ def crash_states(count: int, seed: int) -> Outcome:
             states = min(STATES_AN_EPISODE, count - runs)
             for found in _examined(points, episode, states, directory / "state"):
                 what = f"state {found.state} of episode {episode}: {found.fault.kind}: {found.fault.what}"
-                failures.append(Failure(what, replay(NAME, found.state + 1, episode)))
+                failures.append(CheckFailure(what, replay(NAME, found.state + 1, episode)))
             runs, points_met, calls_met = runs + states, points_met + len(points), calls_met + len(calls)
             shutil.rmtree(directory / f"{episode}")
     details |= {"crash points": points_met, "recorded calls": calls_met}
-    return Outcome(NAME, runs, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, runs, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _control(control: str, library: Path, directory: Path, seed: int) -> Counter[str]:

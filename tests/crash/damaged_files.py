@@ -24,7 +24,7 @@ from es.errors import LogDamaged, LogError, LogMissing
 from es.log.last_write import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.damage import HARMS, PAGE_BYTES
 from tests.crash.disks import scratch
 from tests.crash.history import IDENTITY, History, fault, writes_in
@@ -52,12 +52,12 @@ class Judgement(NamedTuple):
     what: str
 
 
-def damaged_files(count: int, seed: int) -> Outcome:
+def damaged_files(count: int, seed: int) -> CheckResult:
     """`count` damaged files, each kind of harm in turn."""
     began_s = time.monotonic()
     harms = list(HARMS)
     endings: dict[str, Counter[str]] = {harm: Counter() for harm in harms}
-    failures: list[Failure] = []
+    failures: list[CheckFailure] = []
     with scratch() as directory:
         for number in range(count):
             if number % CASES_A_LOG == 0:
@@ -71,10 +71,10 @@ def damaged_files(count: int, seed: int) -> Outcome:
             endings[harm][verdict.ending] += 1
             if verdict.ending == SERVED or (verdict.ending == ROLLED_BACK and noted):
                 what = f"case {number}: {harm}: {verdict.ending}: {verdict.what}"
-                failures.append(Failure(what, replay(NAME, number + 1, seed)))
+                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
             shutil.rmtree(path)
     details = {"seed": seed, **{harm: dict(sorted(met.items())) for harm, met in endings.items()}}
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _store(path: Path, data: bytes, noted: bytes) -> None:

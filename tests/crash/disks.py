@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from ops.cluster.running import undisturbed
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from tests.links.orphans import is_gone
 
 PREFIX = "aulario-prove-"
@@ -68,18 +68,18 @@ class LoopDisk:
     image: a process that has a mount namespace of its own may keep the first one, shut down, in the kernel."""
 
     def __init__(self, directory: Path) -> None:
-        """Make it in `directory`; not mounted yet. NotPermitted if its tools are missing."""
+        """Make it in `directory`; not mounted yet. UnsupportedHost if its tools are missing."""
         self.image = directory / "ext4.image"
         self.path = directory / "disk"
         self.path.mkdir()
         with self.image.open("wb") as image:
             image.truncate(LOOP_DISK_BYTES)
         if shutil.which("mkfs.ext4") is None:
-            raise NotPermitted("a disk to cut the power of is made with mkfs.ext4: apt-get install e2fsprogs")
+            raise UnsupportedHost("a disk to cut the power of is made with mkfs.ext4: apt-get install e2fsprogs")
         subprocess.run(["mkfs.ext4", "-q", "-F", "-e", "remount-ro", self.image], check=True, capture_output=True)
 
     def mount(self) -> None:
-        """Replay the journal and mount. NotPermitted if this process may not."""
+        """Replay the journal and mount. UnsupportedHost if this process may not."""
         _mount("-o", "loop", self.image, self.path)
 
     def unmount(self) -> None:
@@ -110,7 +110,7 @@ class LoopDisk:
         try:
             Path(f"/sys/fs/ext4/{name}/trigger_fs_error").write_text("proof")
         except OSError as error:
-            raise NotPermitted(f"a file system cannot be made to fail here: {error}") from None
+            raise UnsupportedHost(f"a file system cannot be made to fail here: {error}") from None
 
 
 @contextmanager
@@ -145,4 +145,4 @@ def grow(small: Path, kilobytes: int) -> None:
 def _mount(*arguments: str | Path) -> None:
     done = subprocess.run(["mount", *arguments], capture_output=True, text=True, check=False)
     if done.returncode:
-        raise NotPermitted(f"mounting is not permitted here: {done.stderr.strip()}")
+        raise UnsupportedHost(f"mounting is not permitted here: {done.stderr.strip()}")

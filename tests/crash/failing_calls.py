@@ -16,7 +16,7 @@ from pathlib import Path
 
 from es.errors import LogError, LogWriteFailed
 from es.log.lmdb_log import DATA_FILE
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.injection import Injection, check_permitted, has_struck
@@ -37,18 +37,18 @@ MET_EVERY_WRITE = ("fdatasync", "pwrite64")
 CONTROL = Injection("fdatasync", "error=EIO", "9")
 
 
-def failing_calls(count: int, seed: int) -> Outcome:
+def failing_calls(count: int, seed: int) -> CheckResult:
     """`count` writers, each kind of fault on each kind of call in turn."""
     check_permitted()
     began_s = time.monotonic()
     drawn = random.Random(f"failing calls {seed}")
     endings: Counter[str] = Counter()
-    failures: list[Failure] = []
+    failures: list[CheckFailure] = []
     with scratch() as directory:
         ended, wrong = _struck(directory / "control", seed, CONTROL, DEAF)
         is_convicted = wrong is not None and wrong.kind == ENDING
         if not is_convicted:
-            failures.append(Failure(f"the control went unnoticed: {DEAF}", replay(NAME, 1, seed)))
+            failures.append(CheckFailure(f"the control went unnoticed: {DEAF}", replay(NAME, 1, seed)))
         for number in range(count):
             fault = FAULTS[number % len(FAULTS)]
             call = drawn.choice(CALLS)
@@ -58,10 +58,10 @@ def failing_calls(count: int, seed: int) -> Outcome:
             endings[f"{fault}: {ending}"] += 1
             if wrong is not None:
                 what = f"run {number}, {injection}: {ending}: {wrong.kind}: {wrong.what}"
-                failures.append(Failure(what, replay(NAME, number + 1, seed)))
+                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
     control = f"convicted: {ended}" if is_convicted else "NOT FOUND"
     details = {"seed": seed, f"control: {DEAF}": control, **dict(sorted(endings.items()))}
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _struck(path: Path, seed: int, injection: Injection, *weaknesses: str) -> tuple[str, LogFault | None]:

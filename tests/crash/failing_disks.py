@@ -16,7 +16,7 @@ from collections import Counter
 from pathlib import Path
 
 from es.errors import LogWriteFailed
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.disks import LoopDisk, grow, mounted, scratch, small_disk
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WriterProcess
@@ -29,11 +29,11 @@ ACKNOWLEDGED_MAX = 40
 MORE_WRITES = 3
 
 
-def failing_disks(count: int, seed: int) -> Outcome:
+def failing_disks(count: int, seed: int) -> CheckResult:
     """`count` disks, full ones and read-only ones in turn."""
     began_s = time.monotonic()
     drawn = random.Random(f"failing disks {seed}")
-    failures: list[Failure] = []
+    failures: list[CheckFailure] = []
     met: Counter[str] = Counter()
     with scratch() as directory:
         disk = LoopDisk(directory)
@@ -43,8 +43,8 @@ def failing_disks(count: int, seed: int) -> Outcome:
             met[kind] += 1
             if wrong is not None:
                 what = f"run {number}, {kind}: {wrong.kind}: {wrong.what}"
-                failures.append(Failure(what, replay(NAME, number + 1, seed)))
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed, **met})
+                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed, **met})
 
 
 def _full(directory: Path, _disk: LoopDisk, seed: int, drawn: random.Random) -> LogFault | None:

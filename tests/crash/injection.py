@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 
 DISK_CALLS = "fdatasync,fsync,pwrite64,writev"
 ATTACHED_WITHIN_S = 20.0
@@ -50,19 +50,19 @@ def has_struck(said: str, file: str) -> bool:
 
 
 def check_permitted() -> None:
-    """NotPermitted if calls cannot be injected into on this host."""
+    """UnsupportedHost if calls cannot be injected into on this host."""
     if shutil.which("strace") is None:
-        raise NotPermitted("failing calls are injected with strace: apt-get install strace")
+        raise UnsupportedHost("failing calls are injected with strace: apt-get install strace")
     probe = ["strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=none", "true"]
     done = subprocess.run(probe, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise NotPermitted(f"strace may not look at a process here: {done.stderr.strip()}")
+        raise UnsupportedHost(f"strace may not look at a process here: {done.stderr.strip()}")
 
 
 @contextmanager
 def attached(pid: int, injection: Injection, said: Path) -> Iterator[None]:
     """Inject into a running process until the end of the context; strace's own words go to the file `said`.
-    NotPermitted if it cannot be attached."""
+    UnsupportedHost if it cannot be attached."""
     with said.open("wb") as stderr:
         command = ["strace", "-o", "/dev/null", *injection.options(), "-p", str(pid)]
         strace = subprocess.Popen(command, stderr=stderr)
@@ -70,7 +70,7 @@ def attached(pid: int, injection: Injection, said: Path) -> Iterator[None]:
     try:
         while b"attached" not in said.read_bytes():
             if strace.poll() is not None or time.monotonic() > deadline_s:
-                raise NotPermitted(f"strace may not attach to process {pid} here: {said.read_text().strip()}")
+                raise UnsupportedHost(f"strace may not attach to process {pid} here: {said.read_text().strip()}")
             time.sleep(POLL_S)
         yield
     finally:

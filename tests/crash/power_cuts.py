@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.disks import LoopDisk, mounted, scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WRITES_MAX, WriterProcess
@@ -42,10 +42,10 @@ class Cut(NamedTuple):
     fault: LogFault | None
 
 
-def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) -> Outcome:
+def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) -> CheckResult:
     """`count` cuts under a log as it is; before them each control until it is convicted."""
     began_s = time.monotonic()
-    failures: list[Failure] = []
+    failures: list[CheckFailure] = []
     details: dict[str, object] = {"seed": seed}
     met: Counter[str] = Counter()
     with scratch() as directory:
@@ -54,14 +54,14 @@ def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) ->
             lost = next((n for n, cut in enumerate(_cuts(disk, cuts, seed, weakness), 1) if cut.fault), None)
             details[f"control: {weakness}"] = f"lost at cut {lost}" if lost else "NOT FOUND"
             if lost is None:
-                failures.append(Failure(f"the control went unnoticed: {weakness}", replay(NAME, 1, seed)))
+                failures.append(CheckFailure(f"the control went unnoticed: {weakness}", replay(NAME, 1, seed)))
         for number, cut in enumerate(_cuts(disk, count, seed), 1):
             met["while writing" if cut.acknowledged > 0 else "while creating"] += 1
             if cut.fault is not None:
                 what = f"cut {number}, write {cut.acknowledged} acknowledged: {cut.fault.kind}: {cut.fault.what}"
-                failures.append(Failure(what, replay(NAME, number, seed, kept(disk.image))))
+                failures.append(CheckFailure(what, replay(NAME, number, seed, kept(disk.image))))
     details |= met
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _cuts(disk: LoopDisk, count: int, seed: int, *weaknesses: str) -> Iterator[Cut]:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from nodes.process.parent import die_with_parent
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 
 SOURCE = Path(__file__).with_name("recorder.c")
 WRITER_WITHIN_S = 60.0
@@ -42,10 +42,10 @@ class Call(NamedTuple):
 
 
 def compiled(directory: Path) -> Path:
-    """The recorder as a library in `directory`. NotPermitted if there is no C compiler."""
+    """The recorder as a library in `directory`. UnsupportedHost if there is no C compiler."""
     compiler = shutil.which("gcc")
     if compiler is None:
-        raise NotPermitted("the recorder of crash states is compiled with gcc: apt-get install gcc")
+        raise UnsupportedHost("the recorder of crash states is compiled with gcc: apt-get install gcc")
     library = directory / "recorder.so"
     options = ["-O2", "-Wall", "-Werror", "-shared", "-fPIC"]
     subprocess.run([compiler, *options, "-o", library, SOURCE, "-ldl", "-pthread"], check=True)

@@ -16,7 +16,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, FIRST_BYTES, LmdbLog
 from es.log.verify import verify
 from nodes.replication import register_file
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.crash.disks import LoopDisk, mounted
@@ -35,7 +35,7 @@ def disk(tmp_path: Path) -> Iterator[LoopDisk]:
         disk = LoopDisk(tmp_path)
         with mounted(disk):
             yield disk
-    except NotPermitted as why:
+    except UnsupportedHost as why:
         pytest.skip(str(why))
 
 
@@ -119,7 +119,7 @@ def test_a_register_that_only_seemed_durable_is_refused(disk: LoopDisk, struck: 
 def test_a_commit_writes_only_over_what_is_durable(tmp_path: Path) -> None:
     try:
         calls = recorded(compiled(tmp_path), tmp_path / "recorded", seed=5, writes=40)
-    except NotPermitted as why:
+    except UnsupportedHost as why:
         pytest.skip(str(why))
     growths, ends = _growths(calls)
     assert growths >= 2, "else nothing was tried"

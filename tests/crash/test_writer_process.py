@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from tests.crash.injection import check_permitted
 from tests.waiting import WITHIN_S
 
@@ -38,7 +38,7 @@ def test_a_writer_does_not_outlive_a_starter_that_is_killed(tmp_path: Path, pref
     if prefix is STRACE:
         try:
             check_permitted()
-        except NotPermitted as why:
+        except UnsupportedHost as why:
             pytest.skip(str(why))
     command = [sys.executable, "-c", PROGRAM, str(tmp_path / "log"), *prefix]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as starter:

@@ -22,10 +22,10 @@ from ops.cluster.directory import log_directory, prepare
 from ops.cluster.running import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
 from ops.lab.drills.trial import await_ready
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from ops.lab.scratch import free_base_port
 from ops.lab.verdict import judge, until
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from tests.crash.disks import scratch
 from tests.crash.injection import Injection, attached, check_permitted
 from tests.prove.command import command, replay, start
@@ -54,7 +54,7 @@ class Tally:
     accepted: int = 0
 
 
-def failing_servers(count: int, seed: int) -> Outcome:
+def failing_servers(count: int, seed: int) -> CheckResult:
     """`count` faults, each case in turn. A new cluster for each turn of all: a server that comes back reads its whole
     log, and that grows with every fault."""
     check_permitted()
@@ -63,9 +63,9 @@ def failing_servers(count: int, seed: int) -> Outcome:
     found = Tally()
     for first in range(0, count, len(CASES)):
         _strike_each(range(first, min(first + len(CASES), count)), drawn, seed + first, found)
-    failures = tuple(Failure(wrong, replay(NAME, count, seed)) for wrong in found.wrongs)
+    failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in found.wrongs)
     details = {"seed": seed, "results": found.results, "accepted": found.accepted, **found.met}
-    return Outcome(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
 
 
 def _strike_each(numbers: range, drawn: random.Random, seed: int, found: Tally) -> None:
@@ -130,7 +130,7 @@ def _ended(cluster: RunningCluster, load: SustainedLoad) -> list[str]:
     return ended
 
 
-def _wrong_ending(stopped: Stopped, said: str, injection: Injection) -> str | None:
+def _wrong_ending(stopped: CommandExit, said: str, injection: Injection) -> str | None:
     """A server whose disk fails names it in its last sentence; a kill is a kill."""
     if (injection.call, injection.fault) in DIES:
         return None if signal.SIGKILL.name in str(stopped) else f"it ended otherwise: {stopped}"

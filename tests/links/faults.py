@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from threading import Event, Thread
 from typing import Final
 
-from ops.lab.drills.faults import Cut, IsOver, Role, Scene, runs
-from ops.lab.outcome import NotPermitted
+from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget, IsOver, runs
+from ops.lab.outcome import UnsupportedHost
 from tests.links.namespace_labs import PacketLab
 from tests.links.packets import Impairment
 from tests.links.wall_clock import set_clock
@@ -32,12 +32,12 @@ QUOTA: Final = 0.2
 class Flap:
     """A cut that comes and goes."""
 
-    cut: Cut
+    cut: CutLinks
     every_ms: int
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         links, began_s = self.cut.resolved(scene), time.monotonic()
 
         def turn() -> bool:
@@ -58,8 +58,8 @@ class Impair:
     impairment: Impairment
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         lab = scene.lab
         assert isinstance(lab, PacketLab)
         lab.impair(self.impairment)
@@ -73,12 +73,12 @@ class Impair:
 class ClockJump:
     """A process's wall clock moves at once. The cluster runs with `tests.links.wall_clock`."""
 
-    role: Role
+    role: FaultTarget
     ahead_s: int
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         directory, process = scene.lab.config.witness.data.parent, scene.process(self.role)
         set_clock(directory, process, self.ahead_s)
         try:
@@ -92,14 +92,14 @@ class KillAtCall:
     """SIGKILL for a process as one of its threads enters a system call for the n-th time; n is drawn. The process is
     started again when the fault is undone."""
 
-    role: Role
+    role: FaultTarget
     call: str
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         if shutil.which("strace") is None:
-            raise NotPermitted("kills at system calls are done with strace: apt-get install strace")
+            raise UnsupportedHost("kills at system calls are done with strace: apt-get install strace")
         name = scene.process(self.role)
         pid = scene.cluster.supervisor.pids()[name]
         injection = f"inject={self.call}:signal=KILL:when={scene.drawn.randint(1, CALLS_MAX)}"
@@ -119,11 +119,11 @@ class KillAtCall:
 class Throttle:
     """A process and its children run for a fifth of the time."""
 
-    role: Role
+    role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         group, done = scene.cluster.supervisor.pids()[scene.process(self.role)], Event()
 
         def turns() -> None:
@@ -145,11 +145,11 @@ class Throttle:
 class NoDescriptors:
     """A process can open nothing new. If that ends it, it is started again when the fault is undone."""
 
-    role: Role
+    role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
-        """See Fault."""
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+        """See DrillFault."""
         name = scene.process(self.role)
         pid = scene.cluster.supervisor.pids()[name]
         taken = {int(one) for one in os.listdir(f"/proc/{pid}/fd")}

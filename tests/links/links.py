@@ -24,9 +24,9 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.process.parent import die_with_parent
 from ops.cluster.running import interrupt_on_signals, undisturbed
-from ops.lab.drills.faults import Pause
-from ops.lab.drills.trial import Topology
-from ops.lab.outcome import Failure, show
+from ops.lab.drills.faults import PauseProcess
+from ops.lab.drills.trial import FaultScenario
+from ops.lab.outcome import CheckFailure, show
 from ops.terminal.exits import INTEGRITY, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option, print_table
 from tests.links.series import Series, run_series, summed_up
@@ -87,11 +87,11 @@ def links(
 
 
 def _each_series(
-    topologies: Sequence[Topology], jobs: int, repeat: int, profile: str, seed: int, *, loopback: bool
+    topologies: Sequence[FaultScenario], jobs: int, repeat: int, profile: str, seed: int, *, loopback: bool
 ) -> Iterator[Series]:
     """The series of every topology, as they end. Those that may take longest begin first."""
     todo = sorted(topologies, key=_longest_ms)
-    under_way: dict[Connection, tuple[Topology, BaseProcess]] = {}
+    under_way: dict[Connection, tuple[FaultScenario, BaseProcess]] = {}
     try:
         while todo or under_way:
             while todo and len(under_way) < jobs:
@@ -116,7 +116,7 @@ def _each_series(
 
 
 def _run(
-    tell: Connection, parent: int, topology: Topology, repeat: int, profile: str, seed: int, loopback: bool
+    tell: Connection, parent: int, topology: FaultScenario, repeat: int, profile: str, seed: int, loopback: bool
 ) -> None:
     """The child: a process of its own has namespaces and an interpreter of its own."""
     die_with_parent(parent)
@@ -126,7 +126,7 @@ def _run(
         sys.exit(REFUSED)  # the cluster is stopped; there is nothing to say
 
 
-def _ended(end: Connection, topology: Topology, child: BaseProcess) -> Series:
+def _ended(end: Connection, topology: FaultScenario, child: BaseProcess) -> Series:
     with end:
         try:
             series: Series = end.recv()
@@ -134,15 +134,15 @@ def _ended(end: Connection, topology: Topology, child: BaseProcess) -> Series:
             child.join()
             what = f"{topology.name}: its process ended with {child.exitcode} and without a result"
             series = Series(
-                topology, failures=[Failure(what, f"python -m tests.links.links --topology {topology.name}")]
+                topology, failures=[CheckFailure(what, f"python -m tests.links.links --topology {topology.name}")]
             )
     child.join()
     return series
 
 
-def _longest_ms(topology: Topology) -> int:
+def _longest_ms(topology: FaultScenario) -> int:
     """The longest that its faults are meant to last."""
-    return max((topology.hold_ms, *(fault.most_ms for fault in topology.faults if isinstance(fault, Pause))))
+    return max((topology.hold_ms, *(fault.most_ms for fault in topology.faults if isinstance(fault, PauseProcess))))
 
 
 def _tell(series: Series) -> None:

@@ -18,9 +18,9 @@ from typing import Any, Final
 
 from nodes.config.cluster import BOTH, NONE, NONE_EXPOSED, ClusterConfig
 from ops.cluster.directory import prepare
-from ops.cluster.supervisor import Surroundings
-from ops.lab.drills.labs import ENDPOINTS, Lab, Link, host_of
-from ops.lab.outcome import NotPermitted
+from ops.cluster.supervisor import LaunchOptions
+from ops.lab.drills.labs import ENDPOINTS, DrillEnvironment, Link, host_of
+from ops.lab.outcome import UnsupportedHost
 from tests.links import network
 from tests.links.network import HOSTS, SWITCH, control_address, data_address, inside, namespace
 from tests.links.packets import Impairment
@@ -53,16 +53,16 @@ class _Namespaces:
             ),
         )
 
-    def surroundings(self, process: str) -> Surroundings:
-        """See Lab."""
-        return Surroundings(prefix=("ip", "netns", "exec", namespace(host_of(process))))
+    def surroundings(self, process: str) -> LaunchOptions:
+        """See DrillEnvironment."""
+        return LaunchOptions(prefix=("ip", "netns", "exec", namespace(host_of(process))))
 
     def on(self, host: str) -> AbstractContextManager[None]:
-        """See Lab."""
+        """See DrillEnvironment."""
         return inside(host)
 
     def seen_from(self, host: str) -> ClusterConfig:
-        """See Lab: addresses are the same everywhere."""
+        """See DrillEnvironment: addresses are the same everywhere."""
         return self.config
 
 
@@ -70,7 +70,7 @@ class BridgeLab(_Namespaces):
     """Namespaces on one bridge."""
 
     def cut(self, links: Collection[Link]) -> None:
-        """See Lab. All of it at once: one transaction of nftables."""
+        """See DrillEnvironment. All of it at once: one transaction of nftables."""
         rules = [f"ip saddr {_address(source)} ip daddr {_address(target)} drop" for source, target in links]
         lines = ["table bridge faults", "delete table bridge faults"]
         if rules:
@@ -87,8 +87,8 @@ class PacketLab(_Namespaces):
         self._switch = switch
 
     def cut(self, links: Collection[Link]) -> None:
-        """See Lab."""
-        raise NotPermitted("links are cut on a bridge")
+        """See DrillEnvironment."""
+        raise UnsupportedHost("links are cut on a bridge")
 
     def impair(self, impairment: Impairment) -> None:
         """From now on this happens to every packet of every link."""
@@ -99,18 +99,18 @@ class PacketLab(_Namespaces):
 
 
 @contextmanager
-def bridge_lab(directory: Path, profile: str, faculties: int) -> Iterator[Lab]:
-    """Hosts on a bridge; gone afterwards. Raises NotPermitted."""
+def bridge_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
+    """Hosts on a bridge; gone afterwards. Raises UnsupportedHost."""
     _nft("list", "ruleset")
     with network.hosts(_wire_bridge):
         yield BridgeLab(directory, profile, faculties)
 
 
 @contextmanager
-def packet_lab(directory: Path, profile: str, faculties: int) -> Iterator[Lab]:
-    """Hosts on a switch in user space; gone afterwards. Raises NotPermitted."""
+def packet_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
+    """Hosts on a switch in user space; gone afterwards. Raises UnsupportedHost."""
     if not os.access("/dev/net/tun", os.R_OK | os.W_OK):
-        raise NotPermitted("/dev/net/tun is not there or not for us")
+        raise UnsupportedHost("/dev/net/tun is not there or not for us")
     with ExitStack() as stack:
         switches: list[subprocess.Popen[str]] = []
 
@@ -150,7 +150,7 @@ def _address_data(host: str) -> None:
 def _answer(switch: subprocess.Popen[str]) -> None:
     assert switch.stdout is not None
     if not switch.stdout.readline():
-        raise NotPermitted(f"the switch in user space ended with exit code {switch.wait()}")
+        raise UnsupportedHost(f"the switch in user space ended with exit code {switch.wait()}")
 
 
 def _address(point: str) -> str:

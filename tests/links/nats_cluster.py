@@ -27,7 +27,7 @@ from ops.cluster.engine import fill_stream, program_path
 from ops.cluster.observe import label, observe
 from ops.cluster.running import RunningCluster, running_cluster
 from ops.lab.drills.trial import await_ready, longest_gap_us
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from ops.lab.scratch import free_base_port
 from ops.lab.verdict import drain, judge, until
 from tests.crash.disks import scratch
@@ -153,7 +153,7 @@ FAULTS: tuple[Callable[[Proof], None], ...] = (
 )  # fmt: skip
 
 
-def nats_cluster(count: int, seed: int) -> Outcome:
+def nats_cluster(count: int, seed: int) -> CheckResult:
     """`count` faults, each in turn, on one cluster. It had a witness when its clients began."""
     began_s = time.monotonic()
     wrongs: list[str] = []
@@ -182,9 +182,9 @@ def nats_cluster(count: int, seed: int) -> Outcome:
                 await_ready(cluster)
             drain(config, [load])
         wrongs += judge(config, [load], 0).broken()
-    failures = tuple(Failure(wrong, replay(NAME, count, seed)) for wrong in wrongs)
+    failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in wrongs)
     details = {"seed": seed, "results": load.journal.statuses.total(), **pauses}
-    return Outcome(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from ops.cluster.running import undisturbed
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from tests.links.orphans import is_gone
 
 HOSTS: Final = ("a", "b", "c")
@@ -36,20 +36,20 @@ def namespace(host: str) -> str:
 
 
 def run(command: Sequence[str], text: str = "") -> str:
-    """What a command says when it is given `text`. Raises NotPermitted with its complaint if it fails."""
+    """What a command says when it is given `text`. Raises UnsupportedHost with its complaint if it fails."""
     if shutil.which(command[0]) is None:
-        raise NotPermitted(f"{command[0]} is not installed: apt-get install iproute2 nftables")
+        raise UnsupportedHost(f"{command[0]} is not installed: apt-get install iproute2 nftables")
     done = subprocess.run(
         command, input=text, capture_output=True, text=True, timeout=COMMAND_WITHIN_S, check=False
     )
     if done.returncode != 0:
         complaint = (done.stderr.strip() or f"exit code {done.returncode}").splitlines()[0]
-        raise NotPermitted(f"`{' '.join(command)}` is refused here: {complaint}")
+        raise UnsupportedHost(f"`{' '.join(command)}` is refused here: {complaint}")
     return done.stdout
 
 
 def ip(*lines: str, host: str = "") -> None:
-    """Lines of `ip`, all at once, inside a host or out here. Raises NotPermitted."""
+    """Lines of `ip`, all at once, inside a host or out here. Raises UnsupportedHost."""
     where = ["-n", namespace(host)] if host else []
     run(["ip", *where, "-batch", "-"], "".join(f"{line}\n" for line in lines))
 
@@ -91,10 +91,10 @@ def _set(descriptor: int) -> None:
 def hosts(wire: Callable[[], None]) -> Iterator[None]:
     """The three hosts and the switch; `wire` joins their data interfaces. All are gone afterwards.
 
-    This thread is on the switch meanwhile, from where `control_address` reaches every host. Raises NotPermitted.
+    This thread is on the switch meanwhile, from where `control_address` reaches every host. Raises UnsupportedHost.
     """
     if os.geteuid() != 0:
-        raise NotPermitted("network namespaces need root")
+        raise UnsupportedHost("network namespaces need root")
     _remove_orphans()
     names = [SWITCH, *HOSTS]
     try:
@@ -144,5 +144,5 @@ def _remove_orphans() -> None:
 
 def _remove(name: str) -> None:
     if (BY_NAME / name).exists():
-        with suppress(NotPermitted):
+        with suppress(UnsupportedHost):
             run(["ip", "netns", "del", name])

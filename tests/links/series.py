@@ -13,10 +13,10 @@ from ops.cluster.running import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround
 from ops.lab.drills.labs import OpenLab
 from ops.lab.drills.loopback_lab import loopback_lab
-from ops.lab.drills.trial import Clients, Topology
-from ops.lab.outcome import Failure, NotPermitted, Outcome
+from ops.lab.drills.trial import ClientCounts, FaultScenario
+from ops.lab.outcome import CheckFailure, CheckResult, UnsupportedHost
 from ops.lab.scratch import scratch_directory
-from ops.terminal.exits import Stopped
+from ops.terminal.exits import CommandExit
 from tests.links.faults import ClockJump, Impair
 from tests.links.namespace_labs import bridge_lab, packet_lab
 from tests.links.trial import Trial, run_trial
@@ -26,21 +26,21 @@ NAME: Final = "links"
 FACULTIES: Final = 2
 """One speaks async, one lbb."""
 
-CLIENTS: Final = Clients(programs=2, clients=1, beside_servers=1, window=4, rest_ms=50)
+CLIENTS: Final = ClientCounts(programs=2, clients=1, beside_servers=1, window=4, rest_ms=50)
 
 
 @dataclass(slots=True)
 class Series:
     """The trials of one topology; `skipped` says why there are none, `relayed` why on this host alone."""
 
-    topology: Topology
+    topology: FaultScenario
     trials: list[Trial] = field(default_factory=list)
-    failures: list[Failure] = field(default_factory=list)
+    failures: list[CheckFailure] = field(default_factory=list)
     skipped: str = ""
     relayed: str = ""
 
 
-def run_series(topology: Topology, repeat: int, profile: str, seed: int, *, loopback: bool) -> Series:
+def run_series(topology: FaultScenario, repeat: int, profile: str, seed: int, *, loopback: bool) -> Series:
     """So many trials, seeds from `seed` on. A cluster that a trial broke is kept, and the next gets a new one."""
     series = Series(topology)
     todo = iter(range(seed, seed + repeat))
@@ -48,14 +48,14 @@ def run_series(topology: Topology, repeat: int, profile: str, seed: int, *, loop
     try:
         while _run_on_one_cluster(series, open_lab, todo, profile):
             pass
-    except NotPermitted as why:
+    except UnsupportedHost as why:
         if open_lab is bridge_lab:
             return replace(run_series(topology, repeat, profile, seed, loopback=True), relayed=str(why))
         series.skipped = str(why)
     return series
 
 
-def _lab_for(topology: Topology, *, loopback: bool) -> OpenLab:
+def _lab_for(topology: FaultScenario, *, loopback: bool) -> OpenLab:
     if loopback:
         return loopback_lab
     return packet_lab if any(isinstance(fault, Impair) for fault in topology.faults) else bridge_lab
@@ -83,12 +83,12 @@ def _trials(series: Series, open_lab: OpenLab, seeds: Iterator[int], profile: st
                 trial = run_trial(lab, cluster, topology, CLIENTS, seed)
                 series.trials.append(trial)
                 sentences: Sequence[str] = trial.failures
-            except Stopped as stopped:
+            except CommandExit as stopped:
                 sentences = [str(stopped)]
             if sentences:
                 replay = f"python -m tests.links.links --topology {topology.name} --repeat 1 --seed {seed}"
                 what = f"{topology.name}: {'; '.join(sentences)}"
-                series.failures.append(Failure(what, f"{replay} (kept: {directory})"))
+                series.failures.append(CheckFailure(what, f"{replay} (kept: {directory})"))
                 return True
     return False
 
@@ -104,7 +104,7 @@ def _summed_up(series: Series) -> dict[str, Any]:
     }
 
 
-def summed_up(every: Sequence[Series], seed: int, seconds: float) -> Outcome:
+def summed_up(every: Sequence[Series], seed: int, seconds: float) -> CheckResult:
     """All series as one outcome."""
     trials = [trial for one in every for trial in one.trials]
     failures = [failure for one in every for failure in one.failures]
@@ -124,4 +124,4 @@ def summed_up(every: Sequence[Series], seed: int, seconds: float) -> Outcome:
         "skipped": {one.topology.name: one.skipped for one in every if one.skipped},
         "relayed": {one.topology.name: one.relayed for one in every if one.relayed and not one.skipped},
     }  # fmt: skip
-    return Outcome(NAME, len(trials), tuple(failures), round(seconds, 1), details)
+    return CheckResult(NAME, len(trials), tuple(failures), round(seconds, 1), details)

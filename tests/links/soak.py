@@ -18,10 +18,10 @@ from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.running import RunningCluster, running_cluster
 from ops.lab.drills.labs import plain_lab
-from ops.lab.drills.trial import Clients, under_load
+from ops.lab.drills.trial import ClientCounts, under_load
 from ops.lab.scratch import scratch_directory
 from ops.lab.verdict import drain, head_seq, judge
-from ops.terminal.exits import INTEGRITY, Stopped
+from ops.terminal.exits import INTEGRITY, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json
 
 FACULTIES: Final = 4
@@ -41,7 +41,7 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     Example:
       python -m tests.links.soak --seconds 300 -o json
     """
-    load = Clients(PROGRAMS, clients, beside_servers=0, window=WINDOW)
+    load = ClientCounts(PROGRAMS, clients, beside_servers=0, window=WINDOW)
     with (
         scratch_directory("soak") as scratch,
         plain_lab(scratch.path, profile, FACULTIES) as lab,
@@ -74,7 +74,7 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
         for key, value in summary.items():
             click.echo(f"{key:<22} {value}")
     if broken := verdict.broken():
-        raise Stopped(f"{'; '.join(broken)}; the cluster is kept in {scratch.path}", INTEGRITY)
+        raise CommandExit(f"{'; '.join(broken)}; the cluster is kept in {scratch.path}", INTEGRITY)
 
 
 def _watch(cluster: RunningCluster, loads: list[SustainedLoad], until_s: float) -> None:
@@ -93,7 +93,7 @@ def main() -> None:
     """Run the command and exit; an error raised on purpose becomes one sentence on stderr."""
     try:
         soak()
-    except Stopped as stopped:
+    except CommandExit as stopped:
         click.echo(f"Error: {stopped}", err=True)
         sys.exit(stopped.exit_code)
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ops.lab.drills import rolling_restart
-from ops.lab.drills.faults import Role
+from ops.lab.drills.faults import FaultTarget
 from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
 
 PROMISES = ("lost", "duplicates", "unknown", "stale_results", "contradictions", "violations")
@@ -29,7 +29,7 @@ def test_a_partition_is_measured_and_nothing_is_lost() -> None:
 @pytest.mark.prove
 def test_servers_are_restarted_in_turn_and_nothing_is_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     """Programs whose faculty is restarted wait for 13 s: that is left to the drill."""
-    monkeypatch.setattr(rolling_restart, "ORDER", (Role.BACKUP, Role.WITNESS, Role.PRIMARY))
+    monkeypatch.setattr(rolling_restart, "ORDER", (FaultTarget.BACKUP, FaultTarget.WITNESS, FaultTarget.PRIMARY))
     told, kept = rolling_restart.rolling_restart(1, 7)
     assert told["failures"] == [] and kept is None
     assert {name: told[name] for name in PROMISES} == dict.fromkeys(PROMISES, 0)

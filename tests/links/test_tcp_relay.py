@@ -9,12 +9,12 @@ from typing import NamedTuple
 
 import pytest
 
-from ops.lab.drills.tcp_relay import Relay, Way
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from tests.waiting import WITHIN_S
 
 
 class Line(NamedTuple):
-    relay: Relay
+    relay: TcpRelay
     client: socket.socket
     server: socket.socket
 
@@ -25,7 +25,7 @@ def line() -> Iterator[Line]:
     with ExitStack() as stack:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         listener.settimeout(WITHIN_S)
-        relay = Relay(listener.getsockname()[1])
+        relay = TcpRelay(listener.getsockname()[1])
         stack.callback(relay.close)
         client = stack.enter_context(socket.create_connection(("127.0.0.1", relay.port), WITHIN_S))
         server = stack.enter_context(listener.accept()[0])
@@ -33,9 +33,9 @@ def line() -> Iterator[Line]:
         yield Line(relay, client, server)
 
 
-@pytest.mark.parametrize("way", list(Way))
-def test_one_direction_is_held_and_the_other_passes(line: Line, way: Way) -> None:
-    held, passing = (line.client, line.server) if way is Way.UP else (line.server, line.client)
+@pytest.mark.parametrize("way", list(Direction))
+def test_one_direction_is_held_and_the_other_passes(line: Line, way: Direction) -> None:
+    held, passing = (line.client, line.server) if way is Direction.UP else (line.server, line.client)
     line.relay.hold(way)
     held.sendall(b"later")
     passing.sendall(b"now")
@@ -55,7 +55,7 @@ def test_a_cut_breaks_the_connection(line: Line) -> None:
 
 
 def test_closing_ends_what_is_held(line: Line) -> None:
-    line.relay.hold(*Way)
+    line.relay.hold(*Direction)
     line.client.sendall(b"never mind")
     line.relay.close()
     assert line.client.recv(100) == b""

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from ops.lab.drills.faults import Cut, Role
-from ops.lab.drills.trial import Expected
+from ops.lab.drills.faults import CutLinks, FaultTarget
+from ops.lab.drills.trial import ExpectedBehavior
 from tests.links.series import run_series
 from tests.links.topologies import TOPOLOGIES
 
@@ -36,7 +36,7 @@ def test_what_clients_were_told_stands_whatever_the_links_do(name: str) -> None:
 @pytest.mark.prove
 def test_a_fault_that_is_not_what_it_says_is_found() -> None:
     """A control: the primary is cut off, and whoever expects nothing of it is told otherwise."""
-    wrong = replace(TOPOLOGIES["primary-cut-off"], expected=Expected.UNDISTURBED)
+    wrong = replace(TOPOLOGIES["primary-cut-off"], expected=ExpectedBehavior.UNDISTURBED)
     series = run_series(wrong, 1, "slow", SEED, loopback=True)
     assert any("epochs began" in failure.what for failure in series.failures)
 
@@ -46,8 +46,8 @@ def test_every_link_is_cut_each_way() -> None:
         (str(source), str(target))
         for topology in TOPOLOGIES.values()
         for fault in topology.faults
-        if isinstance(fault, Cut)
+        if isinstance(fault, CutLinks)
         for source, target in fault.links
     }
-    roles = (Role.PRIMARY, Role.BACKUP, Role.WITNESS)
+    roles = (FaultTarget.PRIMARY, FaultTarget.BACKUP, FaultTarget.WITNESS)
     assert {(str(one), str(other)) for one in roles for other in roles if one != other} <= cut

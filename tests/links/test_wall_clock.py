@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.supervisor import plainly
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from tests.links.wall_clock import set_clock, with_wall_clocks
 
 HOUR_S = 3_600
@@ -26,7 +26,7 @@ for _ in range(2):
 def test_only_the_wall_clock_jumps(tmp_path: Path, ahead_s: int) -> None:
     try:
         surroundings = with_wall_clocks(tmp_path, plainly)
-    except NotPermitted as why:
+    except UnsupportedHost as why:
         pytest.skip(str(why))
     environ = {**os.environ, **surroundings("one").environ}
     with subprocess.Popen(

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from itertools import permutations
 from typing import Final
 
-from ops.lab.drills.faults import Cut, Kill, Pause, Role, both
-from ops.lab.drills.trial import Expected, Topology
+from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
+from ops.lab.drills.trial import ExpectedBehavior, FaultScenario
 from tests.links.faults import ClockJump, Flap, Impair, KillAtCall, NoDescriptors, Throttle
 from tests.links.packets import Impairment
 
-PRIMARY, BACKUP, WITNESS, CLIENTS = Role.PRIMARY, Role.BACKUP, Role.WITNESS, Role.CLIENTS
-FACULTY, EVERYONE = Role.FACULTY, Role.EVERYONE
+PRIMARY, BACKUP, WITNESS, CLIENTS = FaultTarget.PRIMARY, FaultTarget.BACKUP, FaultTarget.WITNESS, FaultTarget.CLIENTS
+FACULTY, EVERYONE = FaultTarget.FACULTY, FaultTarget.EVERYONE
 
 HOUR_S: Final = 3_600
 FLAP_MS: Final = 350
@@ -20,7 +20,7 @@ LONG_MS: Final = 40_000
 """By then the kernel tries to connect only twice a minute."""
 
 
-def _topologies() -> Iterator[Topology]:
+def _topologies() -> Iterator[FaultScenario]:
     yield from _links_between_two()
     yield from _hosts_cut_off()
     yield from _bad_links()
@@ -28,72 +28,83 @@ def _topologies() -> Iterator[Topology]:
     yield from _clocks()
 
 
-def _links_between_two() -> Iterator[Topology]:
-    yield Topology("primary-backup", (Cut(both(PRIMARY, BACKUP)),), Expected.ALONE, BACKUP)
+def _links_between_two() -> Iterator[FaultScenario]:
+    yield FaultScenario("primary-backup", (CutLinks(both(PRIMARY, BACKUP)),), ExpectedBehavior.ALONE, BACKUP)
     for one, other in permutations((PRIMARY, BACKUP)):
-        yield Topology(f"{one}-to-{other}", (Cut(((one, other),)),), Expected.ALONE, BACKUP)
+        yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.ALONE, BACKUP)
     for server in (PRIMARY, BACKUP):
-        yield Topology(f"{server}-witness", (Cut(both(server, WITNESS)),), Expected.UNDISTURBED)
+        yield FaultScenario(f"{server}-witness", (CutLinks(both(server, WITNESS)),), ExpectedBehavior.UNDISTURBED)
         for one, other in permutations((server, WITNESS)):
-            yield Topology(f"{one}-to-{other}", (Cut(((one, other),)),), Expected.UNDISTURBED)
-    yield Topology("primary-clients", (Cut(both(PRIMARY, CLIENTS)),), Expected.WAITS)
+            yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.UNDISTURBED)
+    yield FaultScenario("primary-clients", (CutLinks(both(PRIMARY, CLIENTS)),), ExpectedBehavior.WAITS)
     for one, other in permutations((PRIMARY, CLIENTS)):
-        yield Topology(f"{one}-to-{other}", (Cut(((one, other),)),), Expected.WAITS)
-    yield Topology("backup-clients", (Cut(both(BACKUP, CLIENTS)),), Expected.UNDISTURBED)
+        yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.WAITS)
+    yield FaultScenario("backup-clients", (CutLinks(both(BACKUP, CLIENTS)),), ExpectedBehavior.UNDISTURBED)
 
 
-def _hosts_cut_off() -> Iterator[Topology]:
-    outcome = {PRIMARY: Expected.TAKEOVER, BACKUP: Expected.ALONE, WITNESS: Expected.UNDISTURBED}
+def _hosts_cut_off() -> Iterator[FaultScenario]:
+    outcome = {
+        PRIMARY: ExpectedBehavior.TAKEOVER,
+        BACKUP: ExpectedBehavior.ALONE,
+        WITNESS: ExpectedBehavior.UNDISTURBED,
+    }
     for role, expected in outcome.items():
         minority = None if role is WITNESS else role
-        yield Topology(f"{role}-cut-off", (Cut(both(role, EVERYONE)),), expected, minority)
-        yield Topology(f"{role}-mute", (Cut(((role, EVERYONE),)),), expected, minority)
-    yield Topology("backup-deaf", (Cut(((EVERYONE, BACKUP),)),), Expected.ALONE, BACKUP)
-    yield Topology("witness-deaf", (Cut(((EVERYONE, WITNESS),)),), Expected.UNDISTURBED)
-    yield Topology("backup-cut-off-long", (Cut(both(BACKUP, EVERYONE)),), Expected.ALONE, BACKUP, LONG_MS)
+        yield FaultScenario(f"{role}-cut-off", (CutLinks(both(role, EVERYONE)),), expected, minority)
+        yield FaultScenario(f"{role}-mute", (CutLinks(((role, EVERYONE),)),), expected, minority)
+    yield FaultScenario("backup-deaf", (CutLinks(((EVERYONE, BACKUP),)),), ExpectedBehavior.ALONE, BACKUP)
+    yield FaultScenario("witness-deaf", (CutLinks(((EVERYONE, WITNESS),)),), ExpectedBehavior.UNDISTURBED)
+    yield FaultScenario(
+        "backup-cut-off-long", (CutLinks(both(BACKUP, EVERYONE)),), ExpectedBehavior.ALONE, BACKUP, LONG_MS
+    )
     # Whether the witness hears that it shrinks is a matter of what TCP still sends unacknowledged.
-    yield Topology("primary-deaf", (Cut(((EVERYONE, PRIMARY),)),), Expected.SAFE, PRIMARY)
-    yield Topology(
-        "primary-with-clients", (Cut((*both(PRIMARY, BACKUP), *both(PRIMARY, WITNESS))),), Expected.TAKEOVER, PRIMARY
+    yield FaultScenario("primary-deaf", (CutLinks(((EVERYONE, PRIMARY),)),), ExpectedBehavior.SAFE, PRIMARY)
+    yield FaultScenario(
+        "primary-with-clients",
+        (CutLinks((*both(PRIMARY, BACKUP), *both(PRIMARY, WITNESS))),),
+        ExpectedBehavior.TAKEOVER,
+        PRIMARY,
     )
     servers_apart = (*both(PRIMARY, BACKUP), *both(PRIMARY, WITNESS), *both(BACKUP, WITNESS))
-    yield Topology("all-apart", (Cut(servers_apart),), Expected.WAITS, PRIMARY)
+    yield FaultScenario("all-apart", (CutLinks(servers_apart),), ExpectedBehavior.WAITS, PRIMARY)
 
 
-def _bad_links() -> Iterator[Topology]:
-    yield Topology("flapping-primary-backup", (Flap(Cut(both(PRIMARY, BACKUP)), FLAP_MS),), Expected.SAFE)
-    yield Topology("flapping-primary", (Flap(Cut(both(PRIMARY, EVERYONE)), FLAP_MS),), Expected.SAFE)
-    yield Topology("loss", (Impair(Impairment(loss=0.1)),), Expected.SAFE)
-    yield Topology("delay", (Impair(Impairment(delay_ms=200)),), Expected.SAFE)
-    yield Topology("jitter", (Impair(Impairment(jitter_ms=200)),), Expected.SAFE)
-    yield Topology("duplicates", (Impair(Impairment(duplicates=0.2)),), Expected.SAFE)
+def _bad_links() -> Iterator[FaultScenario]:
+    yield FaultScenario(
+        "flapping-primary-backup", (Flap(CutLinks(both(PRIMARY, BACKUP)), FLAP_MS),), ExpectedBehavior.SAFE
+    )
+    yield FaultScenario("flapping-primary", (Flap(CutLinks(both(PRIMARY, EVERYONE)), FLAP_MS),), ExpectedBehavior.SAFE)
+    yield FaultScenario("loss", (Impair(Impairment(loss=0.1)),), ExpectedBehavior.SAFE)
+    yield FaultScenario("delay", (Impair(Impairment(delay_ms=200)),), ExpectedBehavior.SAFE)
+    yield FaultScenario("jitter", (Impair(Impairment(jitter_ms=200)),), ExpectedBehavior.SAFE)
+    yield FaultScenario("duplicates", (Impair(Impairment(duplicates=0.2)),), ExpectedBehavior.SAFE)
     everything = Impairment(loss=0.05, duplicates=0.05, delay_ms=20, jitter_ms=100)
-    yield Topology("loss-duplicates-jitter", (Impair(everything),), Expected.SAFE)
+    yield FaultScenario("loss-duplicates-jitter", (Impair(everything),), ExpectedBehavior.SAFE)
 
 
-def _processes() -> Iterator[Topology]:
-    yield Topology("primary-paused-briefly", (Pause(PRIMARY, 100, 1_000),), Expected.SAFE)
-    yield Topology("primary-paused", (Pause(PRIMARY, 4_000, 30_000),), Expected.TAKEOVER)
-    yield Topology("backup-paused", (Pause(BACKUP, 4_000, 30_000),), Expected.ALONE)
-    yield Topology("witness-paused", (Pause(WITNESS, 100, 30_000),), Expected.UNDISTURBED)
-    yield Topology("faculty-paused", (Pause(FACULTY, 100, 30_000),), Expected.UNDISTURBED)
-    yield Topology("primary-killed", (Kill(PRIMARY),), Expected.TAKEOVER)
+def _processes() -> Iterator[FaultScenario]:
+    yield FaultScenario("primary-paused-briefly", (PauseProcess(PRIMARY, 100, 1_000),), ExpectedBehavior.SAFE)
+    yield FaultScenario("primary-paused", (PauseProcess(PRIMARY, 4_000, 30_000),), ExpectedBehavior.TAKEOVER)
+    yield FaultScenario("backup-paused", (PauseProcess(BACKUP, 4_000, 30_000),), ExpectedBehavior.ALONE)
+    yield FaultScenario("witness-paused", (PauseProcess(WITNESS, 100, 30_000),), ExpectedBehavior.UNDISTURBED)
+    yield FaultScenario("faculty-paused", (PauseProcess(FACULTY, 100, 30_000),), ExpectedBehavior.UNDISTURBED)
+    yield FaultScenario("primary-killed", (KillProcess(PRIMARY),), ExpectedBehavior.TAKEOVER)
     for call in ("fdatasync", "pwrite64", "sendto"):
-        yield Topology(f"primary-killed-at-{call}", (KillAtCall(PRIMARY, call),), Expected.TAKEOVER)
-        yield Topology(f"backup-killed-at-{call}", (KillAtCall(BACKUP, call),), Expected.ALONE)
-    yield Topology("witness-killed-at-sendto", (KillAtCall(WITNESS, "sendto"),), Expected.UNDISTURBED)
+        yield FaultScenario(f"primary-killed-at-{call}", (KillAtCall(PRIMARY, call),), ExpectedBehavior.TAKEOVER)
+        yield FaultScenario(f"backup-killed-at-{call}", (KillAtCall(BACKUP, call),), ExpectedBehavior.ALONE)
+    yield FaultScenario("witness-killed-at-sendto", (KillAtCall(WITNESS, "sendto"),), ExpectedBehavior.UNDISTURBED)
     for role in (PRIMARY, BACKUP, WITNESS, FACULTY):
-        yield Topology(f"{role}-throttled", (Throttle(role),), Expected.DEGRADED)
-        yield Topology(f"{role}-without-descriptors", (NoDescriptors(role),), Expected.DEGRADED)
+        yield FaultScenario(f"{role}-throttled", (Throttle(role),), ExpectedBehavior.DEGRADED)
+        yield FaultScenario(f"{role}-without-descriptors", (NoDescriptors(role),), ExpectedBehavior.DEGRADED)
 
 
-def _clocks() -> Iterator[Topology]:
+def _clocks() -> Iterator[FaultScenario]:
     for role in (PRIMARY, BACKUP, WITNESS):
         for ahead_s, word in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
-            yield Topology(f"{role}-clock-{word}", (ClockJump(role, ahead_s),), Expected.UNDISTURBED)
+            yield FaultScenario(f"{role}-clock-{word}", (ClockJump(role, ahead_s),), ExpectedBehavior.UNDISTURBED)
     for ahead_s, word in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
-        faults = (ClockJump(BACKUP, ahead_s), Kill(PRIMARY))
-        yield Topology(f"backup-clock-{word}-takeover", faults, Expected.TAKEOVER)
+        faults = (ClockJump(BACKUP, ahead_s), KillProcess(PRIMARY))
+        yield FaultScenario(f"backup-clock-{word}-takeover", faults, ExpectedBehavior.TAKEOVER)
 
 
 TOPOLOGIES: Final = {topology.name: topology for topology in _topologies()}

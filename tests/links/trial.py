@@ -10,15 +10,15 @@ from typing import Final
 
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.running import RunningCluster
-from ops.lab.drills.faults import Cut, Role, Scene
-from ops.lab.drills.labs import Lab
+from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget
+from ops.lab.drills.labs import DrillEnvironment
 from ops.lab.drills.trial import (
     HEALED_WITHIN_S,
     SEEN_WITHIN_S,
-    Clients,
-    Course,
-    Expected,
-    Topology,
+    ClientCounts,
+    ExpectedBehavior,
+    FaultScenario,
+    FaultTimeline,
     asked_and_answered,
     await_ready,
     longest_gap_us,
@@ -28,7 +28,7 @@ from ops.lab.drills.trial import (
     strike,
     under_load,
 )
-from ops.lab.verdict import Verdict, at_rest, drain, head_seq, judge, until
+from ops.lab.verdict import ConsistencyReport, at_rest, drain, head_seq, judge, until
 from tests.links.faults import ClockJump, Flap
 
 BACK_WITHIN_S: Final = 10.0
@@ -48,7 +48,7 @@ class Trial:
     unavailable_ms          longest time without a result at the clients of host c, from the fault to the end
     """
 
-    verdict: Verdict
+    verdict: ConsistencyReport
     detect_ms: int | None
     promote_ms: int | None
     first_reply_ms: float | None
@@ -57,10 +57,12 @@ class Trial:
     failures: Sequence[str]
 
 
-def run_trial(lab: Lab, cluster: RunningCluster, topology: Topology, clients: Clients, seed: int) -> Trial:
+def run_trial(
+    lab: DrillEnvironment, cluster: RunningCluster, topology: FaultScenario, clients: ClientCounts, seed: int
+) -> Trial:
     """Do a topology's faults once to a cluster that is in sync. The same seed draws the same.
 
-    Raises Stopped if a process ends that should not, or the cluster does not heal; NotPermitted.
+    Raises CommandExit if a process ends that should not, or the cluster does not heal; UnsupportedHost.
     """
     scene = set_scene(lab, cluster, random.Random(f"{topology.name} {seed}"))
     until(lambda: at_rest(lab.config, scene.epoch), HEALED_WITHIN_S, ())
@@ -89,23 +91,29 @@ def run_trial(lab: Lab, cluster: RunningCluster, topology: Topology, clients: Cl
 
 
 def _unexpected(
-    scene: Scene, topology: Topology, course: Course, verdict: Verdict, loads: Sequence[SustainedLoad]
+    scene: FaultContext,
+    topology: FaultScenario,
+    course: FaultTimeline,
+    verdict: ConsistencyReport,
+    loads: Sequence[SustainedLoad],
 ) -> Iterator[str]:
     """What a fault should have brought about and did not, or should not have and did."""
     expected, epochs = topology.expected, verdict.epochs
     told = [(epoch.cause, epoch.primary) for epoch in epochs]
     if not course.was_seen:
         yield f"not seen within {SEEN_WITHIN_S:g} s: {expected.value}"
-    if (expected is Expected.UNDISTURBED and epochs) or (expected is Expected.WAITS and course.epoch > scene.epoch):
+    if (expected is ExpectedBehavior.UNDISTURBED and epochs) or (
+        expected is ExpectedBehavior.WAITS and course.epoch > scene.epoch
+    ):
         yield f"epochs began: {told}"
-    if expected is Expected.ALONE and told[:1] != [("shrink", scene.primary)]:
+    if expected is ExpectedBehavior.ALONE and told[:1] != [("shrink", scene.primary)]:
         yield f"{scene.primary} did not shrink first: {told}"
-    if expected is Expected.TAKEOVER and told[:1] != [("failover", scene.backup)]:
+    if expected is ExpectedBehavior.TAKEOVER and told[:1] != [("failover", scene.backup)]:
         yield f"{scene.backup} did not take over first: {told}"
     during = asked_and_answered(loads[0].journal.spans, course)
     if expected.serves and not during:
         yield "no result while the fault lasted"
-    if expected is Expected.WAITS and during:
+    if expected is ExpectedBehavior.WAITS and during:
         yield f"{during} results, though no server may decide"
     minority = minority_results(scene, topology, course, loads)
     if minority:
@@ -113,11 +121,11 @@ def _unexpected(
     jumps = [fault.role for fault in topology.faults if isinstance(fault, ClockJump)]
     if jumps and verdict.expired:
         yield f"{verdict.expired} holds expired as a clock jumped"
-    if Role.PRIMARY in jumps and not verdict.clock_anomalies:
+    if FaultTarget.PRIMARY in jumps and not verdict.clock_anomalies:
         yield "no ClockAnomaly says that the primary's clock jumped"
 
 
-def _late(topology: Topology, heal_ms: float) -> Iterator[str]:
+def _late(topology: FaultScenario, heal_ms: float) -> Iterator[str]:
     """Links that are there again and not used."""
-    if heal_ms > BACK_WITHIN_S * 1_000 and all(isinstance(fault, Cut | Flap) for fault in topology.faults):
+    if heal_ms > BACK_WITHIN_S * 1_000 and all(isinstance(fault, CutLinks | Flap) for fault in topology.faults):
         yield f"ready only {heal_ms / 1_000:.1f} s after the links were"

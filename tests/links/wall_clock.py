@@ -12,21 +12,21 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-from ops.cluster.supervisor import Surround, Surroundings
-from ops.lab.outcome import NotPermitted
+from ops.cluster.supervisor import LaunchOptions, Surround
+from ops.lab.outcome import UnsupportedHost
 
 SOURCE: Final = Path(__file__).with_name("wall_clock.c")
 
 
 def with_wall_clocks(directory: Path, surroundings: Surround) -> Surround:
-    """The same surroundings, with a wall clock for each process. Raises NotPermitted if there is no C compiler."""
+    """The same surroundings, with a wall clock for each process. Raises UnsupportedHost if there is no C compiler."""
     compiler, library = shutil.which("gcc"), directory / "wall_clock.so"
     if compiler is None:
-        raise NotPermitted("the clock that jumps is compiled with gcc: apt-get install gcc")
+        raise UnsupportedHost("the clock that jumps is compiled with gcc: apt-get install gcc")
     options = ["-O2", "-Wall", "-Werror", "-shared", "-fPIC"]
     subprocess.run([compiler, *options, "-o", library, SOURCE, "-ldl"], check=True)
 
-    def with_clock(process: str) -> Surroundings:
+    def with_clock(process: str) -> LaunchOptions:
         plain = surroundings(process)
         set_clock(directory, process, 0)
         loaded = {"LD_PRELOAD": str(library), "WALL_CLOCK_OFFSET": str(_offset(directory, process))}

@@ -17,7 +17,7 @@ from ops.cli import cli
 from ops.cluster.directory import prepare
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_port
 from ops.lab.scratch import free_base_port
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from tests.observability.queries import BOARDS, GRAFANA
 from tests.waiting import WITHIN_S
 
@@ -44,9 +44,9 @@ tests:
 """
 
 
-def stopped(*arguments: object) -> Stopped:
+def stopped(*arguments: object) -> CommandExit:
     result = CliRunner().invoke(cli, list(map(str, arguments)), standalone_mode=False)
-    assert isinstance(result.exception, Stopped), result.output
+    assert isinstance(result.exception, CommandExit), result.output
     return result.exception
 
 

@@ -22,7 +22,7 @@ from nodes.rooms.catalog_file import rooms_of
 from ops.cluster.directory import log_directory, next_config
 from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.running import RunningCluster, running_cluster
-from ops.cluster.supervisor import PLAIN, Surroundings
+from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.lab.scratch import free_base_port
 from tests.observability.queries import ask
 from tests.process.running_cluster import aulario, metrics, spawn, wait_for
@@ -74,9 +74,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
     assert aulario("init", "--dir", directory, *options).returncode == 0
     modes = {"server-a": "healthy", "server-b": "healthy", "server-c": "divergent"}
 
-    def surroundings(name: str) -> Surroundings:
+    def surroundings(name: str) -> LaunchOptions:
         launcher = sys.executable, "-P", "-m", "tests.process.divergent_server"
-        return Surroundings((*launcher, modes[name])) if name in modes else PLAIN
+        return LaunchOptions((*launcher, modes[name])) if name in modes else PLAIN
 
     config = replace(next_config(directory), timing=PROFILES["slow"])
     with running_cluster(directory, config, surroundings) as running:

@@ -24,7 +24,7 @@ from es.replication.messages import Member, Message, Register, members, pack
 from nodes.replication.beats import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.property.decoders import DECODERS, Decoder, check
 from tests.property.test_wire_fuzz import accepted, asked, proposals, refusals, requests
 from tests.property.writing import HOSTILE, Pairs, tree, write
@@ -149,7 +149,7 @@ def check_cost(decoder: Decoder, frame: bytes) -> None:
     assert lines <= LINES_BASE + LINES_A_BYTE * len(frame), f"{decoder.name} runs {lines} lines"
 
 
-def hostile_frames(count: int, seed: int) -> Outcome:
+def hostile_frames(count: int, seed: int) -> CheckResult:
     """`count` frames for every decoder; the first mistake ends it, with the smallest frame that shows it."""
     began_s = time.monotonic()
 
@@ -164,8 +164,10 @@ def hostile_frames(count: int, seed: int) -> Outcome:
     try:
         every_decoder()
     except Exception as error:  # noqa: BLE001 - whatever a decoder raises would have ended a process
-        failures.append(Failure("\n".join([repr(error), *getattr(error, "__notes__", ())]), replay(NAME, count, seed)))
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
+        failures.append(
+            CheckFailure("\n".join([repr(error), *getattr(error, "__notes__", ())]), replay(NAME, count, seed))
+        )
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
 
 
 if __name__ == "__main__":

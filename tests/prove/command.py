@@ -13,13 +13,13 @@ from typing import NoReturn
 import click
 
 from ops.cluster.running import interrupt_on_signals
-from ops.lab.outcome import NotPermitted, Outcome, show
-from ops.terminal.exits import INTEGRITY, REFUSED, Stopped, leave_with
+from ops.lab.outcome import CheckResult, UnsupportedHost, show
+from ops.terminal.exits import INTEGRITY, REFUSED, CommandExit, leave_with
 from ops.terminal.output import JSON, TABLE, output_option
 from ops.terminal.streams import ready_streams
 
 
-def command(name: str, instrument: Callable[[int, int], Outcome], *, count: int, what: str) -> click.Command:
+def command(name: str, instrument: Callable[[int, int], CheckResult], *, count: int, what: str) -> click.Command:
     """The command of an instrument that is given a count and a seed. Exit code 4 if anything failed, 1 if
     the host does not permit it (the reason goes to stderr), 3 if something it needs could not be started."""
 
@@ -33,10 +33,10 @@ def command(name: str, instrument: Callable[[int, int], Outcome], *, count: int,
         interrupt_on_signals()
         try:
             outcome = instrument(count, seed)
-        except NotPermitted as why:
+        except UnsupportedHost as why:
             click.echo(f"skipped: {why}", err=True)
             raise click.exceptions.Exit(REFUSED) from None
-        except Stopped as stopped:
+        except CommandExit as stopped:
             click.echo(f"Error: {stopped}", err=True)
             raise click.exceptions.Exit(stopped.exit_code) from None
         show(outcome, output)

@@ -14,7 +14,7 @@ from typing import Final
 import click
 
 from ops.cluster.running import interrupt_on_signals
-from ops.lab.outcome import Failure, Outcome, show
+from ops.lab.outcome import CheckFailure, CheckResult, show
 from ops.terminal.exits import INTEGRITY
 
 VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
@@ -38,9 +38,11 @@ def prove_with_pytest(
         runs += len(verdicts)
         for line in failed:
             test = line.partition(" ")[2].partition(" - ")[0]
-            failures.append(Failure(line, shlex.join([*pytest, "-m", "", test])))
+            failures.append(CheckFailure(line, shlex.join([*pytest, "-m", "", test])))
         if done.returncode and not failed:  # it crashed, or found no tests
-            failures.append(Failure(f"pytest exited with status {done.returncode}", shlex.join([*pytest, *selection])))
-    show(Outcome(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
+            failures.append(
+                CheckFailure(f"pytest exited with status {done.returncode}", shlex.join([*pytest, *selection]))
+            )
+    show(CheckResult(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
     if failures:
         raise click.exceptions.Exit(INTEGRITY)

@@ -26,9 +26,9 @@ from ops.cluster.observe import label, observe, process_names, unreadiness
 from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.running import process_command
 from ops.cluster.state_digests import agreement
-from ops.cluster.supervisor import PLAIN, Supervisor, Surroundings
+from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
 from ops.lab.drills.trial import longest_gap_us
-from ops.lab.outcome import Failure, NotPermitted, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult, UnsupportedHost
 from ops.lab.scratch import free_base_port, scratch_directory
 from ops.lab.verdict import drain, judge
 from tests.observability.queries import ask
@@ -46,7 +46,7 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted"})
 """Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
-def upgrades(count: int, seed: int) -> Outcome:
+def upgrades(count: int, seed: int) -> CheckResult:
     """`count` upgrades, from each of the releases in turn."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
@@ -55,9 +55,11 @@ def upgrades(count: int, seed: int) -> Outcome:
         with scratch_directory("upgrade") as scratch:
             wrongs, seen = _upgrade(release, scratch.path, seed + number)
             scratch.is_kept = bool(wrongs)
-        failures += [Failure(f"from {release}: {wrong}", replay(NAME, count, seed, scratch.path)) for wrong in wrongs]
+        failures += [
+            CheckFailure(f"from {release}: {wrong}", replay(NAME, count, seed, scratch.path)) for wrong in wrongs
+        ]
         details |= {f"{release}: {what}": figure for what, figure in seen.items()}
-    return Outcome(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:
@@ -69,7 +71,7 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
     config = config_in_force(directory)
     upgraded = {"prometheus"}
     is_watched = shutil.which("prometheus") is not None
-    in_former = Surroundings(("env", "-C", former["PYTHONPATH"]), former)  # a server finds its workers' module there
+    in_former = LaunchOptions(("env", "-C", former["PYTHONPATH"]), former)  # a server finds its workers' module there
     supervisor = Supervisor(
         log_directory(directory), lambda _: None, lambda name: PLAIN if name in upgraded else in_former
     )
@@ -145,7 +147,7 @@ def _installed(release: str, place: Path) -> Mapping[str, str]:
     place.mkdir()
     archived = subprocess.run(["git", "archive", release, *SOURCE], cwd=REPOSITORY, capture_output=True, check=False)
     if archived.returncode:
-        raise NotPermitted(f"this checkout lacks commit {release}: {archived.stderr.decode().strip()}")
+        raise UnsupportedHost(f"this checkout lacks commit {release}: {archived.stderr.decode().strip()}")
     subprocess.run(["tar", "-x", "-C", place], input=archived.stdout, check=True)
     return {"PYTHONPATH": str(place)}
 

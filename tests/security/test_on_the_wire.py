@@ -16,7 +16,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
 from ops.cluster.observe import process_names
-from ops.lab.drills.tcp_relay import Relay, Way
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from tests.process.running_cluster import metrics, wait_for
 from tests.process.verdict import events_of
 from tests.process.wire_client import MSGPACK, ack, dump, load, new_id, sol
@@ -71,7 +71,7 @@ def test_nothing_that_passes_can_be_read(cluster: Tapped) -> None:
         ("c", "w")
     }, "every link was listened to"
     assert all(b"CURVE" in said for said in heard.values())
-    assert all(b"MESSAGE" in heard[link, Way.UP] for link in asked), "after the handshakes something was said"
+    assert all(b"MESSAGE" in heard[link, Direction.UP] for link in asked), "after the handshakes something was said"
 
 
 def test_without_security_everything_that_passes_can_be_read(tmp_path: Path) -> None:
@@ -81,13 +81,13 @@ def test_without_security_everything_that_passes_can_be_read(tmp_path: Path) -> 
         wait_for(lambda: read(cluster.tap, what) == what, "every mark read")
 
 
-CHANGES: dict[str, tuple[str, str, Way, int]] = {
-    "a faculty's request": ("clients", "active", Way.UP, 64),
-    "a server's answer": ("clients", "active", Way.DOWN, 400),
-    "what a backup acknowledges": ("passive", "active", Way.UP, 64),
-    "what a primary publishes": ("passive", "active", Way.DOWN, 64),
-    "what a server tells the witness": ("active", "witness", Way.UP, 64),
-    "what the witness answers": ("active", "witness", Way.DOWN, 64),
+CHANGES: dict[str, tuple[str, str, Direction, int]] = {
+    "a faculty's request": ("clients", "active", Direction.UP, 64),
+    "a server's answer": ("clients", "active", Direction.DOWN, 400),
+    "what a backup acknowledges": ("passive", "active", Direction.UP, 64),
+    "what a primary publishes": ("passive", "active", Direction.DOWN, 64),
+    "what a server tells the witness": ("active", "witness", Direction.UP, 64),
+    "what the witness answers": ("active", "witness", Direction.DOWN, 64),
 }
 """Who asked, whom, in which direction, and the least length: an answer with many rooms is longer than any beat."""
 
@@ -133,7 +133,7 @@ class Recorded:
         self.change: Change = bytes
         active = cluster.active()
         self.port = int(cluster.config.server(active).requests.rpartition(":")[2])
-        relay = Relay(self.port, self._pass)
+        relay = TcpRelay(self.port, self._pass)
         stack.callback(relay.close)
         context = stack.enter_context(sockets.context())
         own = CurveSecurity(cluster.config.keys, FACULTY, [server.name for server in cluster.config.servers])
@@ -148,8 +148,8 @@ class Recorded:
         (answer,) = load(self.socket.recv_multipart()[-1])
         return answer
 
-    def _pass(self, way: Way, said: bytes) -> bytes:
-        if way is Way.DOWN:
+    def _pass(self, way: Direction, said: bytes) -> bytes:
+        if way is Direction.DOWN:
             return said
         self.said += said
         self.connections += said.startswith(GREETING)

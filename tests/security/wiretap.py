@@ -19,8 +19,8 @@ from ops.cluster.directory import prepare
 from ops.cluster.observe import observe
 from ops.cluster.running import running_cluster
 from ops.lab.drills.labs import Link
-from ops.lab.drills.loopback_lab import LoopbackLab
-from ops.lab.drills.tcp_relay import Relay, Way
+from ops.lab.drills.loopback_lab import LoopbackEnvironment
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.scratch import free_base_port
 from tests.process.running_cluster import wait_for
 from tests.security.steady import result_of
@@ -36,7 +36,7 @@ class Ask(NamedTuple):
     """Something that is to be changed once: the next at least so long chunk of a link, in one direction."""
 
     link: Link
-    way: Way
+    way: Direction
     bytes_min: int
     change: Change
 
@@ -46,12 +46,12 @@ class Wiretap:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._heard: dict[tuple[Link, Way], bytearray] = defaultdict(bytearray)
+        self._heard: dict[tuple[Link, Direction], bytearray] = defaultdict(bytearray)
         self._bytes_left = RECORDED_BYTES_MAX
         self._ask: Ask | None = None
         self.changed = threading.Event()
 
-    def __call__(self, link: Link, way: Way, said: bytes) -> bytes:
+    def __call__(self, link: Link, way: Direction, said: bytes) -> bytes:
         """See ops.lab.drills.loopback_lab.LinkTap."""
         with self._lock:
             self._heard[link, way] += said[: self._bytes_left]
@@ -69,7 +69,7 @@ class Wiretap:
         with self._lock:
             self._ask = ask
 
-    def heard(self) -> Mapping[tuple[Link, Way], bytes]:
+    def heard(self) -> Mapping[tuple[Link, Direction], bytes]:
         """Everything so far, by link and direction."""
         with self._lock:
             return {place: bytes(said) for place, said in self._heard.items()}
@@ -117,7 +117,7 @@ class Tapped(NamedTuple):
         """A program's request at its faculty, through the tap, until something stands."""
         own = self.config.faculty(faculty_id)
         with ExitStack() as stack:
-            relay = Relay(_port(own.endpoint), lambda way, said: self.tap(("program", "faculty"), way, said))
+            relay = TcpRelay(_port(own.endpoint), lambda way, said: self.tap(("program", "faculty"), way, said))
             stack.callback(relay.close)
             context = stack.enter_context(sockets.context())
             return result_of(self.config, faculty_id, request, f"tcp://127.0.0.1:{relay.port}", context)
@@ -135,6 +135,6 @@ def tapped(directory: Path, security: str, extra: Principal = FACULTY) -> Iterat
     ensure_keys(config, [extra])
     tap = Wiretap()
     with ExitStack() as stack:
-        lab = LoopbackLab(directory, config, stack, tap)
+        lab = LoopbackEnvironment(directory, config, stack, tap)
         cluster = stack.enter_context(running_cluster(directory, lab.config, lab.surroundings))
         yield Tapped(tap, config, lab.config, cluster.ready)

@@ -8,45 +8,45 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, Schedule
+from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, SeededSchedule
 
-FOUND_AT: dict[str, Schedule | str] = {
-    "self-promotion": Schedule(LEDGER, 0),
-    "going alone without the witness": Schedule(LEDGER, 0),
-    "reply before replication": Schedule(LEDGER, 0),
-    "commit before the own fsync": Schedule(ROOMS, 0),
-    "joining early": Schedule(LEDGER, 11),
-    "pending not required": Schedule(LEDGER, 12),
+FOUND_AT: dict[str, SeededSchedule | str] = {
+    "self-promotion": SeededSchedule(LEDGER, 0),
+    "going alone without the witness": SeededSchedule(LEDGER, 0),
+    "reply before replication": SeededSchedule(LEDGER, 0),
+    "commit before the own fsync": SeededSchedule(ROOMS, 0),
+    "joining early": SeededSchedule(LEDGER, 11),
+    "pending not required": SeededSchedule(LEDGER, 12),
     "pending given up without asking": "pending given up without asking",
-    "compare-and-swap without compare": Schedule(LEDGER, 16),
-    "promotion from outside in_sync": Schedule(ROOMS, 1),
-    "late promise": Schedule(LEDGER, 19),
+    "compare-and-swap without compare": SeededSchedule(LEDGER, 16),
+    "promotion from outside in_sync": SeededSchedule(ROOMS, 1),
+    "late promise": SeededSchedule(LEDGER, 19),
     "promise not stored": "promise not stored",
-    "resumed epoch": Schedule(LEDGER, 0),
+    "resumed epoch": SeededSchedule(LEDGER, 0),
     "swap of an earlier life": "swap of an earlier life",
-    "stale pending reply": Schedule(FACULTIES, 11),
-    "copies assumed": Schedule(LEDGER, 0),
-    "early duplicate answer": Schedule(LEDGER, 0),
-    "read without a lease": Schedule(LEDGER, 0),
+    "stale pending reply": SeededSchedule(FACULTIES, 11),
+    "copies assumed": SeededSchedule(LEDGER, 0),
+    "early duplicate answer": SeededSchedule(LEDGER, 0),
+    "read without a lease": SeededSchedule(LEDGER, 0),
     "late acknowledgement of a replaced disk": "late acknowledgement of a replaced disk",
     "hint believed": "hint believed",
     "unconfirmed beacon believed": "unconfirmed beacon believed",
     "swap that waited": "swap that waited",
-    "counted in without a note": Schedule(LEDGER, 12),
-    "register not stored": Schedule(LEDGER, 2),
-    "no start barrier": Schedule(LEDGER, 5),
-    "acknowledgement before fsync": Schedule(LEDGER, 0),
-    "no epoch fence": Schedule(LEDGER, 21),
-    "hash not checked": Schedule(LEDGER, 105),
-    "forgetful disk mended": Schedule(ROOMS, 9),
+    "counted in without a note": SeededSchedule(LEDGER, 12),
+    "register not stored": SeededSchedule(LEDGER, 2),
+    "no start barrier": SeededSchedule(LEDGER, 5),
+    "acknowledgement before fsync": SeededSchedule(LEDGER, 0),
+    "no epoch fence": SeededSchedule(LEDGER, 21),
+    "hash not checked": SeededSchedule(LEDGER, 105),
+    "forgetful disk mended": SeededSchedule(ROOMS, 9),
     "acknowledgement of any epoch": "acknowledgement of any epoch",
-    "late repair answer": Schedule(LEDGER, 2),
+    "late repair answer": SeededSchedule(LEDGER, 2),
     "cut batch read from the log": "cut batch read from the log",
     "write counted beyond a cut": "write counted beyond a cut",
-    "partial batch applied": Schedule(ROOMS, 0),
+    "partial batch applied": SeededSchedule(ROOMS, 0),
     "no grace after the own start": "no grace after the own start",
     "grant after the primary spoke": "grant after the primary spoke",
-    "silence by the primary's clock": Schedule(LEDGER, 87),
+    "silence by the primary's clock": SeededSchedule(LEDGER, 87),
     "witness grants without silence": "witness grants without silence",
     "no start barrier of the witness": "no start barrier of the witness",
     "lease from the arrival": "lease from the arrival",
@@ -57,28 +57,28 @@ FOUND_AT: dict[str, Schedule | str] = {
     "reads after handing over": "reads after handing over",
     "leaving of an older epoch": "leaving of an older epoch",
     "heir not asked again": "heir not asked again",
-    "outage never extended": Schedule(FACULTIES, 1),
+    "outage never extended": SeededSchedule(FACULTIES, 1),
     "time of a deposed primary": "time of a deposed primary",
-    "expiry not logged": Schedule(ROOMS, 0),
-    "no duplicate table": Schedule(ROOMS, 0),
-    "conflict taken for a repetition": Schedule(ROOMS, 0),
-    "mobile lab counted twice": Schedule(ROOMS, 0),
-    "part of a joined room granted": Schedule(TERMS, 4),
-    "taken room closed": Schedule(TERMS, 0),
-    "taken hours not looked at": Schedule(TERMS, 0),
-    "shared room freed for all": Schedule(TERMS, 0),
-    "moved at whatever hour": Schedule(TERMS, 1),
-    "repeated change done twice": Schedule(TERMS, 20),
-    "deadline by wall clock": Schedule(ROOMS, 0),
-    "deadlines not extended": Schedule(ROOMS, 0),
-    "new id at a retry": Schedule(FACULTIES, 0),
-    "unknown told as denied": Schedule(FACULTIES, 2),
-    "epoch of a beat ignored": Schedule(FACULTIES, 0),
-    "doubt forgotten": Schedule(FACULTIES, 3),
-    "programs saved last": Schedule(FACULTIES, 171),
-    "expiry pushed to the oldest": Schedule(FACULTIES, 37),
-    "refusal of one attempt believed": Schedule(FACULTIES, 54),
-    "replaced disk counted": Schedule(LEDGER, 219),
+    "expiry not logged": SeededSchedule(ROOMS, 0),
+    "no duplicate table": SeededSchedule(ROOMS, 0),
+    "conflict taken for a repetition": SeededSchedule(ROOMS, 0),
+    "mobile lab counted twice": SeededSchedule(ROOMS, 0),
+    "part of a joined room granted": SeededSchedule(TERMS, 4),
+    "taken room closed": SeededSchedule(TERMS, 0),
+    "taken hours not looked at": SeededSchedule(TERMS, 0),
+    "shared room freed for all": SeededSchedule(TERMS, 0),
+    "moved at whatever hour": SeededSchedule(TERMS, 1),
+    "repeated change done twice": SeededSchedule(TERMS, 20),
+    "deadline by wall clock": SeededSchedule(ROOMS, 0),
+    "deadlines not extended": SeededSchedule(ROOMS, 0),
+    "new id at a retry": SeededSchedule(FACULTIES, 0),
+    "unknown told as denied": SeededSchedule(FACULTIES, 2),
+    "epoch of a beat ignored": SeededSchedule(FACULTIES, 0),
+    "doubt forgotten": SeededSchedule(FACULTIES, 3),
+    "programs saved last": SeededSchedule(FACULTIES, 171),
+    "expiry pushed to the oldest": SeededSchedule(FACULTIES, 37),
+    "refusal of one attempt believed": SeededSchedule(FACULTIES, 54),
+    "replaced disk counted": SeededSchedule(LEDGER, 219),
 }
 """The first seed that finds each mutant, or the directed schedule that does, where no early seed comes to it."""
 
@@ -88,7 +88,7 @@ class Regression(NamedTuple):
     `mutant` has the same fault again, and FOUND_AT says where that is found now. None where the fault was the
     harness's own."""
 
-    schedule: Schedule
+    schedule: SeededSchedule
     mutant: str | None
     sentence: str
 
@@ -97,38 +97,46 @@ _LATE_ANSWER = "a late answer of the repair channel was taken for the answer to 
 _EARLIER_LIFE = "a restarted primary took an earlier life's swap for its own; registers now name the life"
 
 REGRESSIONS: tuple[Regression, ...] = (
-    Regression(Schedule(LEDGER, 5), "late repair answer", _LATE_ANSWER),
-    Regression(Schedule(LEDGER, 1102), "late repair answer", _LATE_ANSWER),
-    Regression(Schedule(LEDGER, 133), "swap of an earlier life", _EARLIER_LIFE),
-    Regression(Schedule(LEDGER, 532), "swap of an earlier life", _EARLIER_LIFE),
+    Regression(SeededSchedule(LEDGER, 5), "late repair answer", _LATE_ANSWER),
+    Regression(SeededSchedule(LEDGER, 1102), "late repair answer", _LATE_ANSWER),
+    Regression(SeededSchedule(LEDGER, 133), "swap of an earlier life", _EARLIER_LIFE),
+    Regression(SeededSchedule(LEDGER, 532), "swap of an earlier life", _EARLIER_LIFE),
     Regression(
-        Schedule(ROOMS, 400), "cut batch read from the log",
+        SeededSchedule(ROOMS, 400),
+        "cut batch read from the log",
         "a batch already cut off but still on disk answered for the chain, and a late Mismatch was believed",
     ),
     Regression(
-        Schedule(FACULTIES, 31), "refusal of one attempt believed",
+        SeededSchedule(FACULTIES, 31),
+        "refusal of one attempt believed",
         "a program took UNAVAILABLE for its end though an attempt before, unanswered, had been taken",
     ),
     Regression(
-        Schedule(ROOMS, 121), "replaced disk counted",
+        SeededSchedule(ROOMS, 121),
+        "replaced disk counted",
         "a receipt counted a replaced disk, while the one before it was still counted in and its own was being so",
     ),
     Regression(
-        Schedule(ROOMS, 2481), None,
+        SeededSchedule(ROOMS, 2481),
+        None,
         "a forgetful disk was replaced, twice, while its acknowledgement was still under way",
     ),
-    Regression(Schedule(ROOMS, 3884), None, "two batches of one microsecond were one microsecond apart in the log"),
     Regression(
-        Schedule(ROOMS, 6748), None,
+        SeededSchedule(ROOMS, 3884), None, "two batches of one microsecond were one microsecond apart in the log"
+    ),
+    Regression(
+        SeededSchedule(ROOMS, 6748),
+        None,
         "a batch bore the time of a clock that was read before a freeze, which was no stall yet",
     ),
-    Regression(Schedule(ROOMS, 23952), None, "of two batches after such a freeze the second held rooms for less"),
-    Regression(Schedule(LEDGER, 3296), None, "the disk of an heir lied that was about to lead"),
+    Regression(SeededSchedule(ROOMS, 23952), None, "of two batches after such a freeze the second held rooms for less"),
+    Regression(SeededSchedule(LEDGER, 3296), None, "the disk of an heir lied that was about to lead"),
     Regression(
-        Schedule(LEDGER, 4358), None,
+        SeededSchedule(LEDGER, 4358),
+        None,
         "a new disk was taken for counted in while the register still named the one before it",
     ),
-)  # fmt: skip
+)
 
-COVERING = (Schedule(LEDGER, 429), Schedule(LEDGER, 966), Schedule(LEDGER, 1211))
+COVERING = (SeededSchedule(LEDGER, 429), SeededSchedule(LEDGER, 966), SeededSchedule(LEDGER, 1211))
 """Together they meet every transition and every kind of fault there is."""

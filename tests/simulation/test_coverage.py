@@ -10,7 +10,7 @@ from es.replication.transitions import TRANSITIONS, Role
 from es.testing.coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
 from es.testing.injector import AFTERMATH_US
 from es.testing.scenario import play
-from ops.lab.sim.suite import LEDGER, Schedule, run_schedule
+from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import COVERING
 
 MOVE = re.compile(r"[ab] (\w+) -> (\w+) in epoch \d+: (.*)")
@@ -28,7 +28,7 @@ def test_every_transition_and_every_kind_of_fault_is_met() -> None:
 def test_coverage_is_what_the_trace_says() -> None:
     trace: list[str] = []
     struck: list[int] = []
-    coverage = run_schedule(Schedule(LEDGER, 2), trace, struck).coverage
+    coverage = run_schedule(SeededSchedule(LEDGER, 2), trace, struck).coverage
     moves = Counter((Role(before), why) for before, _, why in MOVE.findall("\n".join(trace)))
     faults = [(int(number), kind) for _, number, kind in (one.groups() for one in map(FAULT.match, trace) if one)]
     assert coverage.transitions == moves
@@ -38,7 +38,7 @@ def test_coverage_is_what_the_trace_says() -> None:
 
 def test_faults_that_follow_each_other_within_the_aftermath_are_pairs() -> None:
     trace: list[str] = []
-    coverage = run_schedule(Schedule(LEDGER, 2), trace).coverage
+    coverage = run_schedule(SeededSchedule(LEDGER, 2), trace).coverage
     faults = [(int(ms), kind) for ms, _, kind in (one.groups() for one in map(FAULT.match, trace) if one)]
     for (ms, kind), (next_ms, next_kind) in pairwise(faults):
         if (next_ms - ms) * 1_000 <= AFTERMATH_US:
@@ -49,7 +49,7 @@ def test_faults_that_follow_each_other_within_the_aftermath_are_pairs() -> None:
 def test_nodes_move_as_the_table_says() -> None:
     for seed in range(4):
         trace: list[str] = []
-        run_schedule(Schedule(LEDGER, seed), trace)
+        run_schedule(SeededSchedule(LEDGER, seed), trace)
         for before, after, why in MOVE.findall("\n".join(trace)):
             assert TRANSITIONS[Role(before), why] is Role(after)
 

@@ -17,7 +17,7 @@ from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.pool import open_pool
-from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, Schedule, Tally, run_schedule, run_schedules
+from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedule, run_schedules
 from tests.simulation.known_schedules import FOUND_AT, REGRESSIONS
 
 RULES_BROKEN = {
@@ -30,7 +30,7 @@ RULES_BROKEN = {
 """What a proof of this protocol must at least be able to find."""
 
 
-def visit(where: Schedule | str) -> None:
+def visit(where: SeededSchedule | str) -> None:
     if isinstance(where, str):
         play(DIRECTED[where])
     else:
@@ -46,7 +46,7 @@ def test_a_mutant_is_found(name: str) -> None:
 
 @pytest.mark.prove
 @pytest.mark.parametrize("where", sorted(set(FOUND_AT.values()), key=str), ids=str)
-def test_without_a_mutant_nothing_is_found_there(where: Schedule | str) -> None:
+def test_without_a_mutant_nothing_is_found_there(where: SeededSchedule | str) -> None:
     visit(where)
 
 
@@ -95,7 +95,7 @@ def test_mutants_use_only_private_attributes_that_exist() -> None:
 def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
     heard: list[int] = []
     where = FOUND_AT["joining early"]
-    assert isinstance(where, Schedule)
+    assert isinstance(where, SeededSchedule)
     with open_pool(jobs) as pool:
         (found,) = search(pool, ["joining early"], [LEDGER, ROOMS], range(where.seed + 60), heard.append)
     assert found.seeded is not None
@@ -107,7 +107,7 @@ def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
 def test_a_search_stops_where_it_has_found_a_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
     first_seeds: list[int] = []
 
-    def run(schedules: Sequence[Schedule], mutant: str) -> Tally:
+    def run(schedules: Sequence[SeededSchedule], mutant: str) -> SuiteTotals:
         first_seeds.append(schedules[0].seed)
         return run_schedules(schedules, mutant)
 

@@ -8,7 +8,7 @@ from es.testing.directed import DIRECTED
 from es.testing.scenario import play
 from es.testing.schedule import COMMANDS_MIN, FAULTS_MIN
 from ops.lab.sim.pool import open_pool
-from ops.lab.sim.suite import LEDGER, LOADS, SEEDS_PER_TASK, Schedule, run_parallel, run_schedule, run_schedules
+from ops.lab.sim.suite import LEDGER, LOADS, SEEDS_PER_TASK, SeededSchedule, run_parallel, run_schedule, run_schedules
 from tests.simulation.known_schedules import REGRESSIONS, Regression
 
 SEEDS_PER_LOAD = 20
@@ -20,7 +20,7 @@ CHUNK = 10
 )
 @pytest.mark.parametrize("load", LOADS)
 def test_every_invariant_holds_in_every_schedule(load: str, first: int) -> None:
-    tally = run_schedules([Schedule(load, seed) for seed in range(first, first + CHUNK)])
+    tally = run_schedules([SeededSchedule(load, seed) for seed in range(first, first + CHUNK)])
     assert tally.failure is None, f"{tally.failure}\nreplay: {tally.failure.replay(None)}"
     assert tally.schedules == CHUNK
 
@@ -38,7 +38,7 @@ def test_what_once_failed_holds(regression: Regression) -> None:
 @pytest.mark.parametrize("load", LOADS)
 def test_a_schedule_asks_enough_and_enough_goes_wrong(load: str) -> None:
     for seed in range(3):
-        outcome = run_schedule(Schedule(load, seed))
+        outcome = run_schedule(SeededSchedule(load, seed))
         assert outcome.commands >= COMMANDS_MIN == 100
         assert outcome.faults >= FAULTS_MIN == 3
 
@@ -46,14 +46,14 @@ def test_a_schedule_asks_enough_and_enough_goes_wrong(load: str) -> None:
 @pytest.mark.parametrize("load", LOADS)
 def test_a_seed_decides_everything(load: str) -> None:
     traces: list[list[str]] = [[], []]
-    outcomes = [run_schedule(Schedule(load, 7), trace) for trace in traces]
+    outcomes = [run_schedule(SeededSchedule(load, 7), trace) for trace in traces]
     assert traces[0] == traces[1] != []
     assert outcomes[0] == outcomes[1]
 
 
 def test_another_seed_or_draw_is_another_schedule() -> None:
     traces: set[tuple[str, ...]] = set()
-    for schedule in (Schedule(LEDGER, 0), Schedule(LEDGER, 1), Schedule(LEDGER, 0, draw=1)):
+    for schedule in (SeededSchedule(LEDGER, 0), SeededSchedule(LEDGER, 1), SeededSchedule(LEDGER, 0, draw=1)):
         trace: list[str] = []
         run_schedule(schedule, trace)
         traces.add(tuple(trace))

@@ -11,8 +11,8 @@ from click.testing import CliRunner
 
 from es.testing.faults import RATES
 from ops.cli import cli
-from ops.lab.sim.shrink import Seen, Shrunk, shrink, watch
-from ops.lab.sim.suite import LEDGER, Schedule, run_schedule
+from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, shrink, watch
+from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
 
 FEW_TOGETHER = "late promise"
@@ -20,14 +20,14 @@ MUTANTS = (FEW_TOGETHER, "going alone without the witness")
 """One that a few faults together bring about, one that hardly needs any; both of the load that takes least."""
 
 
-def failing(mutant: str) -> Schedule:
+def failing(mutant: str) -> SeededSchedule:
     where = FOUND_AT[mutant]
-    assert isinstance(where, Schedule)
+    assert isinstance(where, SeededSchedule)
     return where
 
 
 @cache
-def shrunk_once(mutant: str) -> Shrunk:
+def shrunk_once(mutant: str) -> ShrinkResult:
     return shrink(failing(mutant), mutant, runs_max=100, seconds_max=math.inf)
 
 
@@ -63,17 +63,17 @@ def test_no_run_is_made_beyond_the_bounds() -> None:
 
 def test_what_does_not_fail_cannot_be_shrunk() -> None:
     with pytest.raises(ValueError, match="it does not fail"):
-        shrink(Schedule(LEDGER, 7), None)
+        shrink(SeededSchedule(LEDGER, 7), None)
 
 
 def test_a_fault_left_out_changes_neither_kind_nor_moment_of_the_others() -> None:
-    def faults(seen: Seen) -> dict[int, str]:
+    def faults(seen: ScheduleRun) -> dict[int, str]:
         lines = [line for line in seen.trace if "that was fault" in line]
         return dict(zip(seen.struck, lines, strict=True))
 
-    whole = watch(Schedule(LEDGER, 7), None)
+    whole = watch(SeededSchedule(LEDGER, 7), None)
     left_out = whole.struck[1]
-    without = watch(Schedule(LEDGER, 7, without=frozenset({left_out})), None)
+    without = watch(SeededSchedule(LEDGER, 7, without=frozenset({left_out})), None)
     in_both = faults(whole).keys() & faults(without).keys()
     assert left_out not in in_both
     assert max(in_both) > left_out
@@ -86,5 +86,5 @@ def test_calm_rates_do_nothing() -> None:
 
 
 def _drawn(seed: int, calm: frozenset[str]) -> dict[str, int]:
-    counts = run_schedule(Schedule(LEDGER, seed, calm=calm)).counts
+    counts = run_schedule(SeededSchedule(LEDGER, seed, calm=calm)).counts
     return {name: counts[name] for name in ("lost", "duplicated", "fsync stall")}

@@ -14,7 +14,7 @@ from click.testing import CliRunner, Result
 from ops.cli import cli
 from ops.lab.sim import mutant_search, revision
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.suite import LOADS, SEEDS_PER_TASK, Schedule
+from ops.lab.sim.suite import LOADS, SEEDS_PER_TASK, SeededSchedule
 from tests.simulation.known_schedules import FOUND_AT
 
 REPOSITORY = Path(__file__).parents[2]
@@ -59,7 +59,7 @@ def test_a_sound_run_for_people_ends_with_no_violation() -> None:
 def test_a_violation_is_shrunk_and_tells_how_to_see_it_again() -> None:
     mutant = "going alone without the witness"
     where = FOUND_AT[mutant]
-    assert isinstance(where, Schedule)
+    assert isinstance(where, SeededSchedule)
     at = f"--load {where.load} --seed {where.seed}"
     result = sim(*at.split(), "--mutant", mutant, "-o", "json")
     (failure,) = outcome(result)["failures"]
@@ -83,7 +83,7 @@ def test_a_failing_directed_schedule_is_shown_as_it_is() -> None:
 
 def test_mutants_are_listed_with_what_finds_them() -> None:
     where = FOUND_AT["resumed epoch"]
-    assert isinstance(where, Schedule)
+    assert isinstance(where, SeededSchedule)
     seeds = ("--first", str(where.seed), "--seeds", "1")
     found = outcome(sim("--mutants", "--mutant", "resumed epoch", *seeds, "-o", "json"))
     (row,) = found["details"]["mutants"]

@@ -13,13 +13,13 @@ import pytest
 from es.log.snapshot import state_digest
 from es.replication import data_node
 from es.replication.data_node import DataNode
-from ops.lab.sim.suite import CHAT, ROOMS, TERMS, Schedule, run_schedule
+from ops.lab.sim.suite import CHAT, ROOMS, TERMS, SeededSchedule, run_schedule
 from tests.simulation import engine_cluster
 
 INTERVAL_US = 100_000
 
 SCHEDULES = {
-    **{load: partial(run_schedule, Schedule(load, 1)) for load in (ROOMS, TERMS, CHAT)},
+    **{load: partial(run_schedule, SeededSchedule(load, 1)) for load in (ROOMS, TERMS, CHAT)},
     "engine": partial(engine_cluster.run, 1),
 }
 

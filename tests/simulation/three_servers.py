@@ -16,7 +16,7 @@ from es.testing.faults import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger import Ledger
 from es.testing.ledger_load import LedgerLoad
-from ops.lab.outcome import Failure, Outcome
+from ops.lab.outcome import CheckFailure, CheckResult
 from tests.prove.command import command, replay, start
 
 SERVERS: Final = ("a", "b", "c")
@@ -91,7 +91,7 @@ class Schedule:
             self.cluster.wipe(name)
 
 
-def schedules(count: int, seed: int) -> Outcome:
+def schedules(count: int, seed: int) -> CheckResult:
     """So many, from a seed on."""
     began_s = time.monotonic()
     failures = []
@@ -99,8 +99,10 @@ def schedules(count: int, seed: int) -> Outcome:
         try:
             Schedule(one).run()
         except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
-            failures.append(Failure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, one)))
-    return Outcome("three_servers", count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
+            failures.append(
+                CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, one))
+            )
+    return CheckResult("three_servers", count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
 
 
 three_servers = command("simulation.three_servers", schedules, count=100, what=__doc__.partition("\n")[0])

@@ -20,7 +20,7 @@ from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
 from ops.web.codes import new_code
 from ops.web.command import page_url
-from ops.web.people import People
+from ops.web.people import UserSessions
 from tests.process.running_cluster import aulario
 from tests.web.nginx import HOST, NOBODYS_GROUP, Addresses, nginx
 from tests.web.site import chromium, pages_of
@@ -189,7 +189,7 @@ def test_the_proxy_takes_lists_addresses_and_redirects_as_long_as_the_pages_do(v
 
 
 def test_people_speak_as_the_configuration_says_and_others_only_read(directory: Path) -> None:
-    people = People(config_in_force(directory), directory)
+    people = UserSessions(config_in_force(directory), directory)
     luis = people.named("luis@example.edu")
     assert (luis.may_be(faculty(1)), luis.may_be(faculty(2))) == (True, False)
     assert people.named("eva@example.edu").speaks_as == ()

@@ -18,7 +18,7 @@ from nodes.process.parent import die_with_parent
 from ops.cluster.directory import config_in_force, write_whole
 from ops.cluster.prometheus.configuration import prometheus_yml
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, rules_yml
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
 
 PROGRAM: Final = "prometheus"
@@ -68,20 +68,20 @@ def grafana_command(url: str) -> str:
 
 
 def program_path() -> str:
-    """Return the path of the `prometheus` executable. Raise Stopped if it is not installed."""
+    """Return the path of the `prometheus` executable. Raise CommandExit if it is not installed."""
     path = shutil.which(PROGRAM)
     if path is None:
-        raise Stopped("`prometheus` was not found in PATH; install it: apt-get install prometheus", UNREACHABLE)
+        raise CommandExit("`prometheus` was not found in PATH; install it: apt-get install prometheus", UNREACHABLE)
     return path
 
 
 def _check_port(port: int) -> None:
-    """Raise Stopped if the port is in use. Prometheus would bury that error among its log lines."""
+    """Raise CommandExit if the port is in use. Prometheus would bury that error among its log lines."""
     try:
         socket.create_server((HOST, port)).close()
     except OSError as error:
         why = os.strerror(error.errno or 0)
-        raise Stopped(f"prometheus cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
+        raise CommandExit(f"prometheus cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
 
 
 def write_configuration(directory: Path, clusters: Sequence[ClusterConfig], interval_s: int) -> Path:

@@ -17,15 +17,15 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import PROGRAM_PATIENCE_US, WINDOW
 from ops.cluster.running import interrupt_on_signals, running_cluster
-from ops.lab.drills.faults import Cut, Kill, Pause, Role, both
-from ops.lab.drills.labs import Lab, OpenLab, plain_lab
+from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
+from ops.lab.drills.labs import DrillEnvironment, OpenLab, plain_lab
 from ops.lab.drills.loopback_lab import loopback_lab
 from ops.lab.drills.rolling_restart import rolling_restart
 from ops.lab.drills.trial import (
-    Clients,
-    Course,
-    Expected,
-    Topology,
+    ClientCounts,
+    ExpectedBehavior,
+    FaultScenario,
+    FaultTimeline,
     await_ready,
     minority_results,
     rush,
@@ -34,8 +34,8 @@ from ops.lab.drills.trial import (
     under_load,
 )
 from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import Verdict, drain, head_seq, judge
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, Stopped
+from ops.lab.verdict import ConsistencyReport, drain, head_seq, judge
+from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
 
@@ -114,7 +114,7 @@ def kill_primary(cycles: int, seed: int | None, output: str, engine: bool) -> No
       aulario drill kill-primary
       aulario drill kill-primary --cycles 300 -o json
     """
-    topology = Topology("kill-primary", (Kill(Role.PRIMARY),), Expected.TAKEOVER)
+    topology = FaultScenario("kill-primary", (KillProcess(FaultTarget.PRIMARY),), ExpectedBehavior.TAKEOVER)
     _run(topology, partial(plain_lab, engine=engine), hold_ms=0, cycles=cycles, seed=seed, output=output)
 
 
@@ -131,7 +131,9 @@ def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: b
       aulario drill freeze
       aulario drill freeze --for 10000 --cycles 3
     """
-    topology = Topology("freeze", (Pause(Role.PRIMARY, freeze_ms, freeze_ms),), Expected.TAKEOVER)
+    topology = FaultScenario(
+        "freeze", (PauseProcess(FaultTarget.PRIMARY, freeze_ms, freeze_ms),), ExpectedBehavior.TAKEOVER
+    )
     _run(topology, partial(plain_lab, engine=engine), hold_ms=0, cycles=cycles, seed=seed, output=output)
 
 
@@ -145,8 +147,8 @@ def partition(cycles: int, seed: int | None, output: str) -> None:
       aulario drill partition
       aulario drill partition --cycles 5 -o json
     """
-    cut = Cut(both(Role.PRIMARY, Role.EVERYONE))
-    topology = Topology("partition", (cut,), Expected.TAKEOVER, minority=Role.PRIMARY)
+    cut = CutLinks(both(FaultTarget.PRIMARY, FaultTarget.EVERYONE))
+    topology = FaultScenario("partition", (cut,), ExpectedBehavior.TAKEOVER, minority=FaultTarget.PRIMARY)
     _run(topology, loopback_lab, hold_ms=PARTITION_MS, cycles=cycles, seed=seed, output=output)
 
 
@@ -176,7 +178,7 @@ def restart_all(cycles: int, seed: int | None, output: str) -> None:
             print_table(pauses, ("process", "restarts", "median_ms", "max_ms"), title=PAUSES_TITLE)
             print_table([summary], RESTART_COLUMNS, title=f"rolling-restart x {cycles}")
     if exit_code != OK:
-        raise Stopped(outcome, exit_code)
+        raise CommandExit(outcome, exit_code)
 
 
 def _start_drill(seed: int | None) -> int:
@@ -190,13 +192,13 @@ def _start_drill(seed: int | None) -> int:
 class _DrillRun(NamedTuple):
     """The result of the cycles run on one cluster. `broken` has a message for each violated guarantee."""
 
-    courses: list[Course]
-    verdict: Verdict
+    courses: list[FaultTimeline]
+    verdict: ConsistencyReport
     broken: list[str]
 
 
 def _run(
-    topology: Topology, open_lab: OpenLab, *, hold_ms: int, cycles: int, seed: int | None, output: str
+    topology: FaultScenario, open_lab: OpenLab, *, hold_ms: int, cycles: int, seed: int | None, output: str
 ) -> None:
     seed = _start_drill(seed)
     began_s = time.monotonic()
@@ -220,14 +222,16 @@ def _run(
         else:
             print_table([summary], COLUMNS, title=f"{topology.name} x {summary['cycles']}")
     if exit_code != OK:
-        raise Stopped(outcome, exit_code)
+        raise CommandExit(outcome, exit_code)
 
 
-def _run_cycles(lab: Lab, directory: Path, topology: Topology, hold_ms: int, cycles: int, seed: int) -> _DrillRun:
+def _run_cycles(
+    lab: DrillEnvironment, directory: Path, topology: FaultScenario, hold_ms: int, cycles: int, seed: int
+) -> _DrillRun:
     server_clients = int(topology.minority is not None)
-    clients = Clients(PROGRAMS, CLIENTS, server_clients, WINDOW, REST_MS)
+    clients = ClientCounts(PROGRAMS, CLIENTS, server_clients, WINDOW, REST_MS)
     rng = random.Random(seed)
-    courses: list[Course] = []
+    courses: list[FaultTimeline] = []
     minority = 0
     with running_cluster(directory, lab.config, lab.surroundings) as cluster:
         began_seq = head_seq(lab.config)
@@ -238,7 +242,7 @@ def _run_cycles(lab: Lab, directory: Path, topology: Topology, hold_ms: int, cyc
                 time.sleep(rng.uniform(*STRIKE_AFTER_S))
                 course = strike(scene, topology, loads, hold_ms)
                 if not course.was_seen or course.first_reply_ms is None:
-                    raise Stopped(f"no server took over from server {scene.primary}; see {directory}", UNREACHABLE)
+                    raise CommandExit(f"no server took over from server {scene.primary}; see {directory}", UNREACHABLE)
                 courses.append(course)
                 minority += minority_results(scene, topology, course, loads)
                 for load in loads:

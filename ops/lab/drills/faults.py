@@ -19,13 +19,13 @@ from pathlib import Path
 from typing import Protocol, TypeAlias
 
 from ops.cluster.running import RunningCluster
-from ops.lab.drills.labs import POINTS, Lab, Link
+from ops.lab.drills.labs import POINTS, DrillEnvironment, Link
 
 IsOver: TypeAlias = Callable[[], bool]
 """Polled while a fault is active. Returns True once the fault has run its course."""
 
 
-class Role(StrEnum):
+class FaultTarget(StrEnum):
     """The target of a fault.
 
     `CLIENTS` share a host with the witness and the faculties. `FACULTY` is the first faculty, and `BROKER` is the first
@@ -42,61 +42,65 @@ class Role(StrEnum):
 
 
 @dataclass(slots=True, frozen=True)
-class Scene:
+class FaultContext:
     """The context of a fault: the cluster, its environment, its current primary and epoch, and a random generator."""
 
-    lab: Lab
+    lab: DrillEnvironment
     cluster: RunningCluster
     primary: str
     backup: str
     epoch: int
     drawn: random.Random
 
-    def points(self, role: Role) -> tuple[str, ...]:
+    def points(self, role: FaultTarget) -> tuple[str, ...]:
         """Return the network nodes (see `ops.lab.drills.labs`) that a role currently maps to."""
-        if role is Role.EVERYONE:
+        if role is FaultTarget.EVERYONE:
             return POINTS
-        return ({Role.PRIMARY: self.primary, Role.BACKUP: self.backup, Role.WITNESS: "w"}.get(role, "c"),)
+        return (
+            {FaultTarget.PRIMARY: self.primary, FaultTarget.BACKUP: self.backup, FaultTarget.WITNESS: "w"}.get(
+                role, "c"
+            ),
+        )
 
-    def process(self, role: Role) -> str:
+    def process(self, role: FaultTarget) -> str:
         """Return the name of the process that currently has the role."""
         faculties = self.lab.config.faculties
         match role:
-            case Role.PRIMARY | Role.BACKUP:
+            case FaultTarget.PRIMARY | FaultTarget.BACKUP:
                 return f"server-{self.points(role)[0]}"
-            case Role.FACULTY:
+            case FaultTarget.FACULTY:
                 return f"faculty-{faculties[0].id}"
-            case Role.BROKER:
+            case FaultTarget.BROKER:
                 return f"faculty-{next(faculty.id for faculty in faculties if faculty.pattern == 'lbb')}"
-            case Role.WITNESS:
+            case FaultTarget.WITNESS:
                 return "witness"
-            case Role.CLIENTS | Role.EVERYONE:
+            case FaultTarget.CLIENTS | FaultTarget.EVERYONE:
                 raise ValueError(f"{role} does not map to a single cluster process")
 
 
-class Fault(Protocol):
+class DrillFault(Protocol):
     """A fault that can be injected into a cluster and reverted."""
 
-    def applied(self, scene: Scene) -> AbstractContextManager[IsOver]:
-        """Inject the fault and revert it on exit. Raise `NotPermitted` if this environment does not support it."""
+    def applied(self, scene: FaultContext) -> AbstractContextManager[IsOver]:
+        """Inject the fault and revert it on exit. Raise `UnsupportedHost` if this environment does not support it."""
         ...
 
 
 @dataclass(slots=True, frozen=True)
-class Cut:
+class CutLinks:
     """A network partition that blocks the given directed (source, target) links."""
 
-    links: tuple[tuple[Role, Role], ...]
+    links: tuple[tuple[FaultTarget, FaultTarget], ...]
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
         scene.lab.cut(self.resolved(scene))
         try:
             yield lambda: True
         finally:
             scene.lab.cut(())
 
-    def resolved(self, scene: Scene) -> set[Link]:
+    def resolved(self, scene: FaultContext) -> set[Link]:
         """Return the links between the network nodes that currently have these roles."""
         return {
             (source, target)
@@ -107,21 +111,21 @@ class Cut:
         }
 
 
-def both(one: Role, other: Role) -> tuple[tuple[Role, Role], ...]:
+def both(one: FaultTarget, other: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
     """Return the links in both directions between two roles."""
     return (one, other), (other, one)
 
 
 @dataclass(slots=True, frozen=True)
-class Pause:
+class PauseProcess:
     """Freeze a process and its children for a log-uniformly random time between `least_ms` and `most_ms`."""
 
-    role: Role
+    role: FaultTarget
     least_ms: int
     most_ms: int
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
         group = scene.cluster.supervisor.pids()[scene.process(self.role)]
         duration_s = math.exp(scene.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
         os.killpg(group, signal.SIGSTOP)
@@ -140,13 +144,13 @@ class Pause:
 
 
 @dataclass(slots=True, frozen=True)
-class Kill:
+class KillProcess:
     """Kill a process with SIGKILL, and restart it when the fault is reverted."""
 
-    role: Role
+    role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: Scene) -> Iterator[IsOver]:
+    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
         name = scene.process(self.role)
         pid = scene.cluster.supervisor.pids()[name]
         os.kill(pid, signal.SIGKILL)

@@ -17,8 +17,8 @@ from typing import Final, Protocol, TypeAlias
 
 from nodes.config.cluster import BASE_PORTS, BOTH, HOST, ClusterConfig
 from ops.cluster.directory import prepare
-from ops.cluster.supervisor import PLAIN, Surroundings
-from ops.lab.outcome import NotPermitted
+from ops.cluster.supervisor import PLAIN, LaunchOptions
+from ops.lab.outcome import UnsupportedHost
 from ops.lab.scratch import free_base_port
 
 Link: TypeAlias = tuple[str, str]
@@ -28,7 +28,7 @@ ENDPOINTS: Final = ("requests", "heartbeats", "batches", "beacons", "repair")
 """The configuration keys of a server's endpoints."""
 
 
-class Lab(Protocol):
+class DrillEnvironment(Protocol):
     """A test environment for one cluster.
 
     `config` is the configuration as seen from host c. HTTP endpoints stay reachable whichever links are blocked.
@@ -36,7 +36,7 @@ class Lab(Protocol):
 
     config: ClusterConfig
 
-    def surroundings(self, process: str) -> Surroundings:
+    def surroundings(self, process: str) -> LaunchOptions:
         """Return the launch options for the named process."""
         ...
 
@@ -53,7 +53,7 @@ class Lab(Protocol):
         ...
 
 
-OpenLab: TypeAlias = Callable[[Path, str, int], AbstractContextManager[Lab]]
+OpenLab: TypeAlias = Callable[[Path, str, int], AbstractContextManager[DrillEnvironment]]
 """Opens a test environment, given a directory, a timing profile and the number of faculties."""
 
 
@@ -62,13 +62,13 @@ def host_of(process: str) -> str:
     return process.removeprefix("server-") if process.startswith("server-") else "c"
 
 
-class PlainLab:
+class PlainEnvironment:
     """A test environment whose processes connect directly on this host, so links cannot be blocked."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self.config = config
 
-    def surroundings(self, process: str) -> Surroundings:
+    def surroundings(self, process: str) -> LaunchOptions:
         return PLAIN
 
     def on(self, host: str) -> AbstractContextManager[None]:
@@ -78,14 +78,14 @@ class PlainLab:
         return self.config
 
     def cut(self, links: Collection[Link]) -> None:
-        raise NotPermitted("cannot block links: the processes are connected directly, without relays")
+        raise UnsupportedHost("cannot block links: the processes are connected directly, without relays")
 
 
 @contextmanager
-def plain_lab(directory: Path, profile: str, faculties: int, *, engine: bool = False) -> Iterator[Lab]:
+def plain_lab(directory: Path, profile: str, faculties: int, *, engine: bool = False) -> Iterator[DrillEnvironment]:
     """Set up a cluster whose processes connect directly on this host."""
     with on_this_host(directory, profile, faculties, engine=engine) as config:
-        yield PlainLab(config)
+        yield PlainEnvironment(config)
 
 
 @contextmanager

@@ -11,27 +11,27 @@ from typing import Any, Final, TypeAlias
 
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render
-from ops.cluster.supervisor import PLAIN, Surroundings
-from ops.lab.drills.labs import ENDPOINTS, Lab, Link, PlainLab, host_of, on_this_host
-from ops.lab.drills.tcp_relay import Relay, Way
+from ops.cluster.supervisor import PLAIN, LaunchOptions
+from ops.lab.drills.labs import ENDPOINTS, DrillEnvironment, Link, PlainEnvironment, host_of, on_this_host
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
-LinkTap: TypeAlias = Callable[[Link, Way, bytes], bytes]
+LinkTap: TypeAlias = Callable[[Link, Direction, bytes], bytes]
 """Rewrites the bytes sent on a (client, server) link; see `ops.lab.drills.tcp_relay.Tap`."""
 
 _CLIENT_ENDPOINTS: Final = ("requests", "heartbeats")
 
 
-def _pass_through(_link: Link, _way: Way, data: bytes) -> bytes:
+def _pass_through(_link: Link, _way: Direction, data: bytes) -> bytes:
     return data
 
 
-class LoopbackLab(PlainLab):
+class LoopbackEnvironment(PlainEnvironment):
     """A test environment with a relay on each link of this host. `tap` may modify the relayed bytes."""
 
     def __init__(self, directory: Path, config: ClusterConfig, stack: ExitStack, tap: LinkTap = _pass_through) -> None:
         self._direct_config = config
         self._tap = tap
-        self._relays: dict[Link, list[Relay]] = {}
+        self._relays: dict[Link, list[TcpRelay]] = {}
         self._stack = stack
         self._host_configs: Mapping[str, ClusterConfig] = {
             **{server.name: self._for_server(server.name) for server in config.servers},
@@ -60,28 +60,28 @@ class LoopbackLab(PlainLab):
         return replace(self._direct_config, servers=tuple(servers))
 
     def _relay(self, link: Link, endpoint: str) -> str:
-        relay = Relay(int(endpoint.rpartition(":")[2]), partial(self._tap, link))
+        relay = TcpRelay(int(endpoint.rpartition(":")[2]), partial(self._tap, link))
         self._stack.callback(relay.close)
         self._relays.setdefault(link, []).append(relay)
         return f"tcp://127.0.0.1:{relay.port}"
 
-    def surroundings(self, process: str) -> Surroundings:
+    def surroundings(self, process: str) -> LaunchOptions:
         if process == "witness":
             return PLAIN
-        return Surroundings(config_file=self._paths[host_of(process)])
+        return LaunchOptions(config_file=self._paths[host_of(process)])
 
     def seen_from(self, host: str) -> ClusterConfig:
         return self._host_configs[host]
 
     def cut(self, links: Collection[Link]) -> None:
         for (client, server), relays in self._relays.items():
-            ways = [Way.UP] * ((client, server) in links) + [Way.DOWN] * ((server, client) in links)
+            ways = [Direction.UP] * ((client, server) in links) + [Direction.DOWN] * ((server, client) in links)
             for relay in relays:
                 relay.hold(*ways)
 
 
 @contextmanager
-def loopback_lab(directory: Path, profile: str, faculties: int) -> Iterator[Lab]:
+def loopback_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
     """Set up a cluster with relays on this host, and close the relays on exit."""
     with on_this_host(directory, profile, faculties) as config, ExitStack() as stack:
-        yield LoopbackLab(directory, config, stack)
+        yield LoopbackEnvironment(directory, config, stack)

@@ -17,18 +17,18 @@ from es.testing.real_time import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.running import RunningCluster, running_cluster
-from ops.lab.drills.faults import Role, Scene
-from ops.lab.drills.labs import Lab, plain_lab
-from ops.lab.drills.trial import Clients, await_ready, longest_gap_us, rush, set_scene, under_load
+from ops.lab.drills.faults import FaultContext, FaultTarget
+from ops.lab.drills.labs import DrillEnvironment, plain_lab
+from ops.lab.drills.trial import ClientCounts, await_ready, longest_gap_us, rush, set_scene, under_load
 from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import Verdict, drain, head_seq, judge, until
+from ops.lab.verdict import ConsistencyReport, drain, head_seq, judge, until
 from ops.terminal.exits import OK
 
 FACULTIES: Final = 2
 """One faculty uses the async pattern and one uses lbb."""
 
-CLIENTS: Final = Clients(programs=4, clients=4, beside_servers=0, window=WINDOW, rest_ms=50)
-ORDER: Final = (Role.BACKUP, Role.WITNESS, Role.FACULTY, Role.BROKER, Role.PRIMARY)
+CLIENTS: Final = ClientCounts(programs=4, clients=4, beside_servers=0, window=WINDOW, rest_ms=50)
+ORDER: Final = (FaultTarget.BACKUP, FaultTarget.WITNESS, FaultTarget.FACULTY, FaultTarget.BROKER, FaultTarget.PRIMARY)
 FULL_LOAD: Final = 1_000_000
 """The number of transactions to send without pauses: more than clients can start before a restart completes."""
 
@@ -39,13 +39,13 @@ SERVED_WITHIN_S: Final = 30.0
 """Clients must get a result within this time after a restarted process is ready."""
 
 
-class Restart(NamedTuple):
+class RestartResult(NamedTuple):
     """One restart: the process's role, the longest gap between results, and an error message (`wrong`), if any.
 
     For a faculty, the gap is measured on its own programs. For any other process, it is measured on all clients.
     """
 
-    role: Role
+    role: FaultTarget
     pause_ms: float
     wrong: str | None
 
@@ -54,7 +54,7 @@ def rolling_restart(cycles: int, seed: int) -> tuple[dict[str, Any], Path | None
     """Restart a process of each role `cycles` times on a new cluster.
 
     Return the drill's summary and, if a guarantee was violated, the directory in which the cluster is kept. Raise
-    `Stopped` if the cluster does not become ready again.
+    `CommandExit` if the cluster does not become ready again.
     """
     began_s = time.monotonic()
     with scratch_directory("drill") as scratch, plain_lab(scratch.path, "default", FACULTIES) as lab:
@@ -72,7 +72,9 @@ def rolling_restart(cycles: int, seed: int) -> tuple[dict[str, Any], Path | None
     return summary, scratch.path if failures else None
 
 
-def _run_cycles(lab: Lab, directory: Path, cycles: int, seed: int) -> tuple[list[Restart], Verdict]:
+def _run_cycles(
+    lab: DrillEnvironment, directory: Path, cycles: int, seed: int
+) -> tuple[list[RestartResult], ConsistencyReport]:
     rng = random.Random(f"rolling restart {seed}")
     restarts = []
     with running_cluster(directory, lab.config, lab.surroundings) as cluster:
@@ -88,7 +90,7 @@ def _run_cycles(lab: Lab, directory: Path, cycles: int, seed: int) -> tuple[list
     return restarts, verdict
 
 
-def _restart(scene: Scene, cluster: RunningCluster, role: Role, load: SustainedLoad) -> Restart:
+def _restart(scene: FaultContext, cluster: RunningCluster, role: FaultTarget, load: SustainedLoad) -> RestartResult:
     """Restart a process at full load, and wait until the cluster is in sync and its clients get results again."""
     rush([load], FULL_LOAD)
     time.sleep(scene.drawn.uniform(*RESTART_AFTER_S))
@@ -101,24 +103,24 @@ def _restart(scene: Scene, cluster: RunningCluster, role: Role, load: SustainedL
     pause_ms = longest_gap_us(spans_of(scene, role, load, began_us), began_us) / 1_000
     errors = [f"exited with status {exit_code}"] * (exit_code != OK)
     errors += [f"no result within {SERVED_WITHIN_S:g} s of the restart"] * (not served)
-    return Restart(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
+    return RestartResult(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
 
 
-def spans_of(scene: Scene, role: Role, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
+def spans_of(scene: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
     """Return the transactions completed after `from_us`.
 
     For a faculty role, return only that faculty's accepted ones.
     """
     spans = list(takewhile(lambda span: span.ended_us > from_us, reversed(load.journal.spans)))
-    if role not in (Role.FACULTY, Role.BROKER):
+    if role not in (FaultTarget.FACULTY, FaultTarget.BROKER):
         return spans
     faculty_id = int(scene.process(role).rpartition("-")[2])
     seqs = {seen.seq for seen in islice(reversed(load.journal.accepted), len(spans)) if seen.faculty_id == faculty_id}
     return [span for span in spans if span.seq in seqs]
 
 
-def _pauses(restarts: Sequence[Restart]) -> dict[str, dict[str, int]]:
-    by_role: dict[Role, list[float]] = defaultdict(list)
+def _pauses(restarts: Sequence[RestartResult]) -> dict[str, dict[str, int]]:
+    by_role: dict[FaultTarget, list[float]] = defaultdict(list)
     for restart in restarts:
         by_role[restart.role].append(restart.pause_ms)
     return {

@@ -13,22 +13,22 @@ CHUNK_BYTES = 65_536
 BACKLOG = 64
 
 
-class Way(Enum):
+class Direction(Enum):
     """The direction of traffic: `UP` is from client to server, and `DOWN` is from server to client."""
 
     UP = "up"
     DOWN = "down"
 
 
-Tap: TypeAlias = Callable[[Way, bytes], bytes]
+Tap: TypeAlias = Callable[[Direction, bytes], bytes]
 """Given a direction and the bytes received, returns the bytes to forward."""
 
 
-def _pass_through(_way: Way, data: bytes) -> bytes:
+def _pass_through(_way: Direction, data: bytes) -> bytes:
     return data
 
 
-class Relay:
+class TcpRelay:
     """Forward TCP connections from `port` to `target_port` on this host. Call `close` after use.
 
     `tap` may modify the forwarded bytes. It is called from one thread per connection and direction.
@@ -44,7 +44,7 @@ class Relay:
         self._is_cut = False
         self._mute_after: bytes | None = None
         self.muted = threading.Event()
-        self._passing = {way: threading.Event() for way in Way}
+        self._passing = {way: threading.Event() for way in Direction}
         for passing in self._passing.values():
             passing.set()
         self._threads = [threading.Thread(target=self._accept, daemon=True)]
@@ -54,7 +54,7 @@ class Relay:
         """Drop all replies to all clients once a client has sent `mark`. The mark itself is still forwarded."""
         self._mute_after = mark
 
-    def hold(self, *ways: Way) -> None:
+    def hold(self, *ways: Direction) -> None:
         """Stall traffic in the given directions and let it flow in the others.
 
         As with packet loss, connections stay open, and the stalled data is delivered once its direction is released.
@@ -111,12 +111,12 @@ class Relay:
                 continue
             link = _RelayedConnection(client, server)
             self._threads = [thread for thread in self._threads if thread.is_alive()]
-            for way in Way:
+            for way in Direction:
                 thread = threading.Thread(target=self._run, args=(way, link), daemon=True)
                 self._threads.append(thread)
                 thread.start()
 
-    def _run(self, way: Way, link: _RelayedConnection) -> None:
+    def _run(self, way: Direction, link: _RelayedConnection) -> None:
         with contextlib.suppress(OSError):
             self._pump(way, link)
         for end in (link.client, link.server):
@@ -128,13 +128,13 @@ class Relay:
                 link.client.close()
                 link.server.close()
 
-    def _pump(self, way: Way, link: _RelayedConnection) -> None:
-        source, target = (link.client, link.server) if way is Way.UP else (link.server, link.client)
+    def _pump(self, way: Direction, link: _RelayedConnection) -> None:
+        source, target = (link.client, link.server) if way is Direction.UP else (link.server, link.client)
         while chunk := source.recv(CHUNK_BYTES):
-            if way is Way.UP and self._mute_after is not None and self._mute_after in chunk:
+            if way is Direction.UP and self._mute_after is not None and self._mute_after in chunk:
                 self.muted.set()
             self._passing[way].wait()
-            if way is Way.UP or not self.muted.is_set():
+            if way is Direction.UP or not self.muted.is_set():
                 target.sendall(self._tap(way, chunk))
 
 

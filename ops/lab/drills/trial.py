@@ -15,8 +15,8 @@ from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import RunningCluster
-from ops.lab.drills.faults import Fault, Role, Scene
-from ops.lab.drills.labs import Lab
+from ops.lab.drills.faults import DrillFault, FaultContext, FaultTarget
+from ops.lab.drills.labs import DrillEnvironment
 from ops.lab.verdict import epoch_of, until
 
 FIRST_RESULTS_WITHIN_S: Final = 20.0
@@ -33,7 +33,7 @@ RUSHED_WITHIN_S: Final = 10.0
 
 
 @dataclass(slots=True, frozen=True)
-class Clients:
+class ClientCounts:
     """The parameters of the client load.
 
     programs: Programs per faculty.
@@ -50,7 +50,7 @@ class Clients:
     rest_ms: int = 0
 
 
-class Expected(Enum):
+class ExpectedBehavior(Enum):
     """The behavior expected during a fault, in addition to having no lost, duplicate or stale results."""
 
     UNDISTURBED = "service goes on, no epoch begins"
@@ -63,25 +63,25 @@ class Expected(Enum):
     @property
     def serves(self) -> bool:
         """Whether requests sent during the fault must get results."""
-        return self not in (Expected.WAITS, Expected.SAFE)
+        return self not in (ExpectedBehavior.WAITS, ExpectedBehavior.SAFE)
 
 
 @dataclass(slots=True, frozen=True)
-class Topology:
+class FaultScenario:
     """A fault scenario: the faults to inject, their minimum duration (`hold_ms`) and the expected behavior.
 
     Clients on the host of the `minority` server must get no results.
     """
 
     name: str
-    faults: tuple[Fault, ...]
-    expected: Expected
-    minority: Role | None = None
+    faults: tuple[DrillFault, ...]
+    expected: ExpectedBehavior
+    minority: FaultTarget | None = None
     hold_ms: int = 0
 
 
 @dataclass(slots=True)
-class Course:
+class FaultTimeline:
     """The record of one fault injection. Times are boot-clock microseconds.
 
     began_us: When all faults were in place.
@@ -98,16 +98,16 @@ class Course:
     first_reply_ms: float | None
 
 
-def set_scene(lab: Lab, cluster: RunningCluster, drawn: random.Random) -> Scene:
-    """Wait until the cluster is ready and return the context for a fault. Raise `Stopped` on timeout."""
+def set_scene(lab: DrillEnvironment, cluster: RunningCluster, drawn: random.Random) -> FaultContext:
+    """Wait until the cluster is ready and return the context for a fault. Raise `CommandExit` on timeout."""
     servers = await_ready(cluster)["servers"]
     active = next(server for server in servers if server["active"])
     backup = next(server["name"] for server in servers if not server["active"])
-    return Scene(lab, cluster, active["name"], backup, active["epoch"], drawn)
+    return FaultContext(lab, cluster, active["name"], backup, active["epoch"], drawn)
 
 
 def await_ready(cluster: RunningCluster) -> dict[str, Any]:
-    """Wait until the cluster is ready and return its status. Raise `Stopped` on timeout or if a process exits."""
+    """Wait until the cluster is ready and return its status. Raise `CommandExit` on timeout or if a process exits."""
     ready: dict[str, Any] = {}
 
     def why_not() -> str | None:
@@ -119,7 +119,7 @@ def await_ready(cluster: RunningCluster) -> dict[str, Any]:
 
 
 @contextmanager
-def under_load(lab: Lab, clients: Clients, seed: int) -> Iterator[list[SustainedLoad]]:
+def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Iterator[list[SustainedLoad]]:
     """Start the client loads and close them on exit. Yield the load of host c first, then those of the server hosts."""
     loads: list[SustainedLoad] = []
     with ExitStack() as stack:
@@ -149,7 +149,9 @@ def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
     until(lambda: loads[0].journal.statuses.total() >= ended + RUSHED_RESULTS, RUSHED_WITHIN_S, loads)
 
 
-def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hold_ms: float) -> Course:
+def strike(
+    scene: FaultContext, topology: FaultScenario, loads: Sequence[SustainedLoad], hold_ms: float
+) -> FaultTimeline:
     """Inject the faults, hold them for at least `hold_ms` and until the expected behavior is seen, then revert them."""
     journal, expected = loads[0].journal, topology.expected
     journal.await_epoch_after(scene.epoch)
@@ -160,7 +162,10 @@ def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hol
 
         def is_seen() -> bool:
             over = [check() for check in checks]
-            epoch = journal.new_result is not None or expected not in (Expected.ALONE, Expected.TAKEOVER)
+            epoch = journal.new_result is not None or expected not in (
+                ExpectedBehavior.ALONE,
+                ExpectedBehavior.TAKEOVER,
+            )
             served = not expected.serves or (bool(journal.spans) and journal.spans[-1].began_us > injected_us)
             return all(over) and epoch and served and read_clock().boot_us >= injected_us + hold_ms * 1_000
 
@@ -170,7 +175,7 @@ def strike(scene: Scene, topology: Topology, loads: Sequence[SustainedLoad], hol
         for load in loads:
             load.rush(RUSH)  # make the cluster recover under full load
     first = journal.new_result
-    return Course(
+    return FaultTimeline(
         began_us=injected_us,
         ended_us=ended_us,
         epoch=epoch,
@@ -185,12 +190,14 @@ def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     return max((later - earlier for earlier, later in pairwise(ends)), default=0)
 
 
-def asked_and_answered(spans: Sequence[RequestSpan], course: Course) -> int:
+def asked_and_answered(spans: Sequence[RequestSpan], course: FaultTimeline) -> int:
     """Count the transactions that both started and completed during the fault."""
     return sum(course.began_us < span.began_us and span.ended_us < course.ended_us for span in spans)
 
 
-def minority_results(scene: Scene, topology: Topology, course: Course, loads: Sequence[SustainedLoad]) -> int:
+def minority_results(
+    scene: FaultContext, topology: FaultScenario, course: FaultTimeline, loads: Sequence[SustainedLoad]
+) -> int:
     """Count the transactions that clients on the minority server's host started and completed during the fault."""
     if topology.minority is None or len(loads) == 1:
         return 0

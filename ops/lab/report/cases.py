@@ -20,9 +20,9 @@ from nodes.config.file import render
 from nodes.rooms.clients.program_crowd import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.cluster.observe import fetch_status
-from ops.lab.drills.tcp_relay import Relay, Way
-from ops.lab.report.facts import Case
-from ops.lab.report.stage import Stage
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
+from ops.lab.report.facts import AcceptanceResult
+from ops.lab.report.stage import LoadDriver
 from ops.lab.verdict import at_rest
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import committed, opened
@@ -36,7 +36,7 @@ POLL_S: Final = 0.02
 CUT_MS: Final = 700
 
 
-def cp1(stage: Stage) -> Case:
+def cp1(stage: LoadDriver) -> AcceptanceResult:
     """Check that three programs of one faculty each get 7 classrooms and 2 labs."""
     results = _ask(stage, stage.config.faculties[0], _term("CP1"), (7, 2), (7, 2), (7, 2))
     events = _events(stage, results)
@@ -44,11 +44,11 @@ def cp1(stage: Stage) -> Case:
     exact = sum((len(item["classrooms"]), len(item["labs"]), len(item["mobile"])) == (7, 2, 0) for item in reserved)
     logged = sum("Confirmed" in item for item in events)
     accepted = _accepted(results)
-    return Case("CP1", accepted == exact == logged == 3, "observed_CP1",
+    return AcceptanceResult("CP1", accepted == exact == logged == 3, "observed_CP1",
                 {"accepted": accepted, "exact": exact, "logged": logged})  # fmt: skip
 
 
-def cp2(stage: Stage) -> Case:
+def cp2(stage: LoadDriver) -> AcceptanceResult:
     """Check that concurrent requests from all programs are answered and that no room is granted twice."""
     term = _term("CP2")
     requests = [
@@ -60,22 +60,22 @@ def cp2(stage: Stage) -> Case:
     with opened(_primary_data(stage)) as log:
         twice = sum(rule.rule in ("double-grant", "conservation") for rule in broken_rules(log))
     answered = sum(result.status in DEFINITE for result in results)
-    return Case("CP2", answered == len(requests) and not twice, "observed_CP2",
+    return AcceptanceResult("CP2", answered == len(requests) and not twice, "observed_CP2",
                 {"answered": answered, "requests": len(requests), "faculties": len(stage.config.faculties),
                  "twice": twice})  # fmt: skip
 
 
-def cp3(stage: Stage) -> Case:
+def cp3(stage: LoadDriver) -> AcceptanceResult:
     """Check that all 60 labs of a term can be allocated without using mobile labs."""
     results = _ask(stage, stage.config.faculties[0], _term("CP3"), *[(0, 10)] * 6)
     reserved = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
     labs = sum(len(item["labs"]) for item in reserved)
     mobile = sum(len(item["mobile"]) for item in reserved)
     is_met = (_accepted(results), labs, mobile) == (6, 60, 0)
-    return Case("CP3", is_met, "observed_CP3", {"labs": labs, "mobile": mobile})
+    return AcceptanceResult("CP3", is_met, "observed_CP3", {"labs": labs, "mobile": mobile})
 
 
-def cp4(stage: Stage) -> Case:
+def cp4(stage: LoadDriver) -> AcceptanceResult:
     """Check lab exhaustion: mobile labs are used, then a request is denied with an alert, and a later one succeeds."""
     term, faculty = _term("CP4"), stage.config.faculties[0]
     results = [_ask(stage, faculty, term, rooms)[0] for rooms in ((0, 50), (0, 20), (300, 30), (30, 11), (40, 0))]
@@ -87,12 +87,12 @@ def cp4(stage: Stage) -> Case:
     ]  # fmt: skip
     statuses = [item.status for item in results]
     is_met = statuses == [ACCEPTED] * 3 + [DENIED, ACCEPTED] and mobile == 40 and bool(alerts)
-    return Case("CP4", is_met, "observed_CP4",
+    return AcceptanceResult("CP4", is_met, "observed_CP4",
                 {"mobile": mobile, "denied": statuses[3], "alerts": ", ".join(alerts) or "-",
                  "after": statuses[4]})  # fmt: skip
 
 
-def cp5(stage: Stage) -> Case:
+def cp5(stage: LoadDriver) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if the primary freezes before reading it and is then killed."""
     faculty, primary = stage.config.faculties[1], stage.primary()
     stage.kill(primary, signal.SIGSTOP)
@@ -107,12 +107,12 @@ def cp5(stage: Stage) -> Case:
     _await_quiescence(stage)
     times = _times_confirmed(stage, result)
     is_met = result.status == ACCEPTED and times == 1 and (result.epoch or 0) > primary["epoch"]
-    return Case("CP5", is_met, "observed_CP5",
+    return AcceptanceResult("CP5", is_met, "observed_CP5",
                 {"status": result.status, "attempts": result.attempts, "epoch": result.epoch,
                  "epoch_before": primary["epoch"], "times": times})  # fmt: skip
 
 
-def cp6(data_dirs: Sequence[Path], told: Sequence[FinalReply]) -> Case:
+def cp6(data_dirs: Sequence[Path], told: Sequence[FinalReply]) -> AcceptanceResult:
     """Check that every final result is in every server's log. The cluster must be stopped."""
     definite = [result for result in told if result.status in DEFINITE]
     found = [_count_logged(data, definite) for data in data_dirs]
@@ -122,11 +122,11 @@ def cp6(data_dirs: Sequence[Path], told: Sequence[FinalReply]) -> Case:
             violations += len(broken_rules(log))
     equal = first_difference(tuple(data_dirs)) is None
     is_met = min(found) == len(definite) and not violations and equal
-    return Case("CP6", is_met, "observed_CP6",
+    return AcceptanceResult("CP6", is_met, "observed_CP6",
                 {"found": min(found), "results": len(definite), "violations": violations, "equal": equal})  # fmt: skip
 
 
-def cp10(stage: Stage, directory: Path) -> Case:
+def cp10(stage: LoadDriver, directory: Path) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if its reply is lost and the connection drops and recovers.
 
     The faculty is restarted behind TCP relays to simulate the failure.
@@ -135,7 +135,7 @@ def cp10(stage: Stage, directory: Path) -> Case:
     request = ProgramRequest(next(iter(faculty.programs.values()), "CP10"), 7, 2, _term("CP10"), str(uuid4()))
     with _relayed(stage, faculty, directory) as (to_requests, to_heartbeats):
         for relay in to_requests:
-            relay.hold(Way.DOWN)
+            relay.hold(Direction.DOWN)
 
         def cut_and_restore() -> None:
             _until(lambda: any(event["type"] == "Reserved" for event in _events_of(stage, request.transaction_id)))
@@ -150,7 +150,7 @@ def cp10(stage: Stage, directory: Path) -> Case:
             [result] = stage.ask([PendingRequest(faculty, request)], 1)
         _await_quiescence(stage)
         times = _times_confirmed(stage, result)
-    return Case("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
+    return AcceptanceResult("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
                 {"cut_ms": CUT_MS, "status": result.status, "times": times})  # fmt: skip
 
 
@@ -158,7 +158,7 @@ def _term(case: str) -> str:
     return f"{case}-{uuid4().hex[:8]}"
 
 
-def _ask(stage: Stage, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[FinalReply]:
+def _ask(stage: LoadDriver, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[FinalReply]:
     """Send the requests one at a time, wait until the logs are quiescent, and return the results."""
     results = stage.ask(_requests(faculty, term, *rooms), 1)
     _await_quiescence(stage)
@@ -178,27 +178,27 @@ def _accepted(results: Sequence[FinalReply]) -> int:
     return sum(result.status == ACCEPTED for result in results)
 
 
-def _primary_data(stage: Stage) -> Path:
+def _primary_data(stage: LoadDriver) -> Path:
     return Path(stage.primary()["data"])
 
 
-def _exported(stage: Stage) -> Iterator[dict[str, Any]]:
+def _exported(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     exporter = EventExporter()
     with opened(_primary_data(stage)) as log:
         for batch in committed(log):
             yield from exporter.feed(batch)
 
 
-def _await_quiescence(stage: Stage) -> None:
+def _await_quiescence(stage: LoadDriver) -> None:
     """Wait until the logs are quiescent. Only then is a running server's commit position up to date on disk."""
     _until(lambda: at_rest(stage.config))
 
 
-def _events_of(stage: Stage, transaction_id: str | None) -> list[dict[str, Any]]:
+def _events_of(stage: LoadDriver, transaction_id: str | None) -> list[dict[str, Any]]:
     return [event for event in _exported(stage) if event["body"].get("transaction_id") == transaction_id]
 
 
-def _events(stage: Stage, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
+def _events(stage: LoadDriver, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
     """Return the event bodies of each transaction, keyed by event type."""
     found: dict[str | None, dict[str, Any]] = {result.transaction_id: {} for result in results}
     for event in _exported(stage):
@@ -208,7 +208,7 @@ def _events(stage: Stage, results: Sequence[FinalReply]) -> list[dict[str, Any]]
     return [found[result.transaction_id] for result in results]
 
 
-def _times_confirmed(stage: Stage, result: FinalReply) -> int:
+def _times_confirmed(stage: LoadDriver, result: FinalReply) -> int:
     return Counter(event["type"] for event in _events_of(stage, result.transaction_id))["Confirmed"]
 
 
@@ -242,13 +242,13 @@ def _in_background(action: Callable[[], None]) -> Iterator[None]:
 
 @contextmanager
 def _relayed(
-    stage: Stage, faculty: FacultyConfig, directory: Path
-) -> Iterator[tuple[Sequence[Relay], Sequence[Relay]]]:
+    stage: LoadDriver, faculty: FacultyConfig, directory: Path
+) -> Iterator[tuple[Sequence[TcpRelay], Sequence[TcpRelay]]]:
     """Restart a faculty with its request and heartbeat connections routed through relays, and yield those relays."""
     with contextlib.ExitStack() as stack:
 
-        def relay(endpoint: str) -> tuple[Relay, str]:
-            proxy = Relay(int(endpoint.rpartition(":")[2]))
+        def relay(endpoint: str) -> tuple[TcpRelay, str]:
+            proxy = TcpRelay(int(endpoint.rpartition(":")[2]))
             stack.callback(proxy.close)
             return proxy, f"tcp://127.0.0.1:{proxy.port}"
 

@@ -31,7 +31,7 @@ class Series(NamedTuple):
     points: Sequence[tuple[float, float | None]]
 
 
-class Mark(NamedTuple):
+class AxisMarker(NamedTuple):
     """A labeled vertical marker. With two markers, the first is labeled on its left and the second on its right."""
 
     x: float
@@ -85,13 +85,15 @@ def lines(
     return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, marks=(), as_dots=False)
 
 
-def dots(series: Sequence[Series], x_label: str, y_label: str, marks: Sequence[Mark], *, log_y: bool = False) -> str:
+def dots(
+    series: Sequence[Series], x_label: str, y_label: str, marks: Sequence[AxisMarker], *, log_y: bool = False
+) -> str:
     """Render a scatter plot with vertical markers, or return an empty string if there is no data."""
     return _plot(series, x_label, y_label, log_x=False, log_y=log_y, marks=marks, as_dots=True)
 
 
 def _plot(
-    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, marks: Sequence[Mark],
+    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, marks: Sequence[AxisMarker],
     as_dots: bool,
 ) -> str:  # fmt: skip
     series = [item for item in series if any(value is not None for _, value in item.points)]
@@ -209,7 +211,7 @@ def _y_grid(y: Axis, y_label: str) -> str:
     return "".join(parts)
 
 
-def _mark(x: Axis, mark: Mark, *, to_the_left: bool) -> str:
+def _mark(x: Axis, mark: AxisMarker, *, to_the_left: bool) -> str:
     """Render a vertical marker, with its label above the plot so that it covers no points."""
     position = x.px(mark.x)
     anchor, offset = ("end", -4) if to_the_left else ("start", 4)

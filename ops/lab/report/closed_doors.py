@@ -9,8 +9,8 @@ from typing import Final
 from nodes.config.cluster import http_address
 from nodes.rooms.clients.stranger import knock
 from nodes.transport.refusals import UNKNOWN_KEY
-from ops.lab.report.facts import Case
-from ops.lab.report.stage import Stage
+from ops.lab.report.facts import AcceptanceResult
+from ops.lab.report.stage import LoadDriver
 
 METRICS_TIMEOUT_S: Final = 2.0
 COUNTED_WITHIN_S: Final = 5.0
@@ -18,10 +18,10 @@ POLL_S: Final = 0.05
 COUNTER: Final = "rsm_auth_refused_total"
 
 
-def cp11(stage: Stage) -> Case:
+def cp11(stage: LoadDriver) -> AcceptanceResult:
     """Check that every kind of listener rejects a client with an unknown key."""
     if stage.config.security == "none":
-        return Case("CP11", None, "unencrypted")
+        return AcceptanceResult("CP11", None, "unencrypted")
     faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
     https = (faculty.http, server.http, stage.config.witness.http)
     before = {http: refusals(http) for http in https}
@@ -38,7 +38,7 @@ def cp11(stage: Stage) -> Case:
         time.sleep(POLL_S)
     answers = sum(attempt.is_answered for attempt in attempts)
     refused = sum(count > 0 for count in counts)
-    return Case("CP11", refused == len(attempts) and not answers, "observed_CP11",
+    return AcceptanceResult("CP11", refused == len(attempts) and not answers, "observed_CP11",
                 {"sockets": len(attempts), "refused": refused, "answers": answers, "counted": sum(counts)})  # fmt: skip
 
 

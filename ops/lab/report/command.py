@@ -14,14 +14,14 @@ import click
 from ops.cluster.directory import config_in_force, is_cluster
 from ops.cluster.running import interrupt_on_signals, undisturbed
 from ops.lab.report import tables
-from ops.lab.report.facts import CLUSTER, RUN_FILE, NotARun, Run, read_run, read_told
+from ops.lab.report.facts import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_told
 from ops.lab.report.figures import figures
 from ops.lab.report.files import PAGE, write_files
 from ops.lab.report.reading import longest_log, read_requests
 from ops.lab.report.rooms import rooms_by_state
 from ops.lab.report.words import LANGUAGES, words_of
 from ops.log.child import from_child
-from ops.terminal.exits import OK, REFUSED, Stopped
+from ops.terminal.exits import OK, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
 
@@ -73,7 +73,7 @@ def report(
                 raise click.UsageError(f"{option} requires --run")
     try:
         run, results = read_run(directory), read_told(directory)
-    except NotARun as error:
+    except InvalidRunFile as error:
         raise click.UsageError(str(error)) from None
     config = config_in_force(directory / CLUSTER if run is not None else directory)
     output_dir = directory if run is not None else directory / "report"
@@ -93,15 +93,15 @@ def report(
 
 
 def _run(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, everything: bool) -> None:
-    from ops.lab.report.runner import Plan, run
+    from ops.lab.report.runner import RunOptions, run
 
     if any((directory / name).exists() for name in (RUN_FILE, CLUSTER, PAGE)):
-        raise Stopped(f"{directory} already contains a run: choose another directory", REFUSED)
+        raise CommandExit(f"{directory} already contains a run: choose another directory", REFUSED)
     if is_cluster(directory):
-        raise Stopped(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
+        raise CommandExit(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
     directory.mkdir(parents=True, exist_ok=True)
     interrupt_on_signals()
-    plan = Plan(repeat=repeat, mirrored=mirrored, failover=not only_table3, cases=everything)
+    plan = RunOptions(repeat=repeat, mirrored=mirrored, failover=not only_table3, cases=everything)
     try:
         run(directory, plan, lambda message: click.echo(message, err=True))
     except KeyboardInterrupt:
@@ -110,7 +110,7 @@ def _run(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, eve
         raise
 
 
-def _terms_shown(run: Run | None) -> dict[str, str] | None:
+def _terms_shown(run: RunRecord | None) -> dict[str, str] | None:
     """Return the last term of each load, mapped to the load's name."""
     if run is None:
         return None
@@ -143,7 +143,7 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
         click.echo(message)
 
 
-def _print_table3(table: tables.Table, title: str) -> None:
+def _print_table3(table: tables.ReportTable, title: str) -> None:
     """Print Table 3 with each row's label on its own line, because the labels are too long for a column."""
     widths = [max(len(row[i]) for row in (table.labels, *table.rows)) + 2 for i in range(1, len(table.labels))]
 
@@ -156,6 +156,6 @@ def _print_table3(table: tables.Table, title: str) -> None:
     click.echo()
 
 
-def _print_table(table: tables.Table, title: str) -> None:
+def _print_table(table: tables.ReportTable, title: str) -> None:
     if table.rows:
         print_table([dict(zip(table.columns, row, strict=True)) for row in table.rows], table.columns, title=title)

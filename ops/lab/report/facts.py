@@ -24,7 +24,7 @@ FORMAT: Final = 1
 
 
 @dataclass(slots=True, frozen=True)
-class Load:
+class LoadSpec:
     """One column of Table 3: a messaging pattern and the rooms that each program requests."""
 
     pattern: str
@@ -33,17 +33,17 @@ class Load:
 
 
 @dataclass(slots=True, frozen=True)
-class Round:
+class LoadRound:
     """One repetition of a load, in its own term."""
 
-    load: Load
+    load: LoadSpec
     term: str
     began_us: int
     ended_us: int
 
 
 @dataclass(slots=True, frozen=True)
-class Strike:
+class PrimaryKill:
     """A kill of the primary with requests in flight.
 
     `first_reply_us` is when the first result of a later epoch came.
@@ -62,7 +62,7 @@ class Strike:
 
 
 @dataclass(slots=True, frozen=True)
-class Step:
+class ConcurrencyStep:
     """One step of the stress test (CP9).
 
     It sends `in_flight` concurrent requests, in terms that start with `term_prefix`.
@@ -75,7 +75,7 @@ class Step:
 
 
 @dataclass(slots=True, frozen=True)
-class Case:
+class AcceptanceResult:
     """The result of an acceptance case.
 
     `is_met` is None if the case was not measured. `sentence` is the key of a message template, and `told` holds the
@@ -89,7 +89,7 @@ class Case:
 
 
 @dataclass(slots=True, frozen=True)
-class Usage:
+class ResourceUsage:
     """Resource samples of one process: CPU use since the previous sample (100 is one core) and resident memory."""
 
     process: str
@@ -99,7 +99,7 @@ class Usage:
 
 
 @dataclass(slots=True, frozen=True)
-class Run:
+class RunRecord:
     """A finished run. `began` is an ISO 8601 UTC time; `host` describes the machine and `settings` the cluster."""
 
     began: str
@@ -107,18 +107,18 @@ class Run:
     repeat: int
     host: Mapping[str, Any]
     settings: Mapping[str, Any]
-    rounds: Sequence[Round] = ()
-    strike: Strike | None = None
-    steps: Sequence[Step] = ()
-    cases: Sequence[Case] = ()
-    usage: Sequence[Usage] = ()
+    rounds: Sequence[LoadRound] = ()
+    strike: PrimaryKill | None = None
+    steps: Sequence[ConcurrencyStep] = ()
+    cases: Sequence[AcceptanceResult] = ()
+    usage: Sequence[ResourceUsage] = ()
 
 
-class NotARun(ValueError):
+class InvalidRunFile(ValueError):
     """A run's file is malformed or has an unsupported format."""
 
 
-def write_run(directory: Path, run: Run, told: Iterable[FinalReply]) -> None:
+def write_run(directory: Path, run: RunRecord, told: Iterable[FinalReply]) -> None:
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
     write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
@@ -128,8 +128,8 @@ def write_run(directory: Path, run: Run, told: Iterable[FinalReply]) -> None:
         rows.writerows(told)
 
 
-def read_run(directory: Path) -> Run | None:
-    """Load the run in a directory, or return None if there is none. May raise `NotARun` or `OSError`."""
+def read_run(directory: Path) -> RunRecord | None:
+    """Load the run in a directory, or return None if there is none. May raise `InvalidRunFile` or `OSError`."""
     path = directory / RUN_FILE
     if not path.exists():
         return None
@@ -138,21 +138,21 @@ def read_run(directory: Path) -> Run | None:
         if data.pop("format") != FORMAT:
             raise ValueError("unsupported format version")
         strike = data["strike"]
-        rounds = [Round(**{**item, "load": Load(**item["load"])}) for item in data["rounds"]]
-        return Run(**{
+        rounds = [LoadRound(**{**item, "load": LoadSpec(**item["load"])}) for item in data["rounds"]]
+        return RunRecord(**{
             **data,
             "rounds": rounds,
-            "strike": None if strike is None else Strike(**strike),
-            "steps": [Step(**item) for item in data["steps"]],
-            "cases": [Case(**item) for item in data["cases"]],
-            "usage": [Usage(**item) for item in data["usage"]],
+            "strike": None if strike is None else PrimaryKill(**strike),
+            "steps": [ConcurrencyStep(**item) for item in data["steps"]],
+            "cases": [AcceptanceResult(**item) for item in data["cases"]],
+            "usage": [ResourceUsage(**item) for item in data["usage"]],
         })  # fmt: skip
     except (ValueError, KeyError, TypeError) as error:
-        raise NotARun(f"{path} is not a valid run file: {error}") from None
+        raise InvalidRunFile(f"{path} is not a valid run file: {error}") from None
 
 
 def read_told(directory: Path) -> list[FinalReply]:
-    """Load the results that a run's programs received, if they were saved. May raise `NotARun` or `OSError`."""
+    """Load the results that a run's programs received, if they were saved. May raise `InvalidRunFile` or `OSError`."""
     path = directory / PROGRAMS_FILE
     if not path.exists():
         return []
@@ -160,7 +160,7 @@ def read_told(directory: Path) -> list[FinalReply]:
         with path.open(encoding="utf-8", newline="") as file:
             return [_parse_result(row) for row in csv.DictReader(file)]
     except (ValueError, KeyError) as error:
-        raise NotARun(f"{path} is not a valid run file: {error}") from None
+        raise InvalidRunFile(f"{path} is not a valid run file: {error}") from None
 
 
 def _parse_result(row: Mapping[str, str]) -> FinalReply:

@@ -8,7 +8,7 @@ from dataclasses import asdict
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.lab.report.facts import Load, Run
+from ops.lab.report.facts import LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
@@ -31,17 +31,17 @@ LEGS: Final[Mapping[str, tuple[str, str]]] = {
 FORMAT: Final = 1
 
 
-class Cell(NamedTuple):
+class RequestGroup(NamedTuple):
     """The requests of one column of Table 3. `seconds` is the total duration of all its rounds."""
 
-    load: Load | None
+    load: LoadSpec | None
     pattern: str
     rounds: int
     seconds: float | None
     requests: Sequence[RequestLatency]
 
 
-def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms: Sequence[Plain]) -> Plain:
+def figures(config: ClusterConfig, model: RequestTimings, run: RunRecord | None, rooms: Sequence[Plain]) -> Plain:
     """Return all data of a report. Durations are in milliseconds, and timeline positions are relative to the kill."""
     requests = list(model.requests.values())
     cells = _cells_of_run(run, requests) if run is not None else _cells_by_pattern(requests)
@@ -68,7 +68,7 @@ def figures(config: ClusterConfig, model: RequestTimings, run: Run | None, rooms
     }  # fmt: skip
 
 
-def _cells_of_run(run: Run, requests: Iterable[RequestLatency]) -> list[Cell]:
+def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     by_term: dict[str, list[RequestLatency]] = {}
     for request in requests:
         by_term.setdefault(request.term or "", []).append(request)
@@ -78,20 +78,20 @@ def _cells_of_run(run: Run, requests: Iterable[RequestLatency]) -> list[Cell]:
         matching = [item for item in run.rounds if item.load == load]
         seconds = sum(item.ended_us - item.began_us for item in matching) / 1e6
         asked = [request for item in matching for request in by_term.get(item.term, ())]
-        cells.append(Cell(load, load.pattern, len(matching), seconds, asked))
+        cells.append(RequestGroup(load, load.pattern, len(matching), seconds, asked))
     return cells
 
 
-def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[Cell]:
+def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     """Group requests by pattern, for a cluster whose load did not come from `aulario report --run`."""
     by_pattern: dict[str, list[RequestLatency]] = {}
     for request in requests:
         if request.pattern is not None:
             by_pattern.setdefault(request.pattern, []).append(request)
-    return [Cell(None, pattern, 1, None, matching) for pattern, matching in sorted(by_pattern.items())]
+    return [RequestGroup(None, pattern, 1, None, matching) for pattern, matching in sorted(by_pattern.items())]
 
 
-def _key(cell: Cell) -> Plain:
+def _key(cell: RequestGroup) -> Plain:
     return {
         "pattern": cell.pattern,
         "classrooms": cell.load.classrooms if cell.load else None,
@@ -99,7 +99,7 @@ def _key(cell: Cell) -> Plain:
     }
 
 
-def _load_statistics(cell: Cell) -> Plain:
+def _load_statistics(cell: RequestGroup) -> Plain:
     requests = cell.requests
     statuses = Counter(request.status for request in requests)
     satisfied = statuses[ACCEPTED]
@@ -138,14 +138,14 @@ def _distribution(durations_us: Iterable[int | None]) -> list[float]:
     return [nearest_rank(ordered, percent) / 1_000 for percent in range(1, 101)] if ordered else []
 
 
-def _legs(cell: Cell) -> Iterator[Plain]:
+def _legs(cell: RequestGroup) -> Iterator[Plain]:
     for column, (measured_by, leg) in LEGS.items():
         summary = _summary(getattr(request, column) for request in cell.requests)
         if summary is not None:
             yield {**_key(cell), "measured_by": measured_by, "leg": leg, **summary}
 
 
-def _programs(cells: Sequence[Cell], names: Mapping[int, str]) -> list[Plain]:
+def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[Plain]:
     """Count each program's satisfied and unsatisfied requests, by load."""
     programs: dict[tuple[int, str], list[Plain]] = {}
     for cell in cells:
@@ -162,7 +162,7 @@ def _programs(cells: Sequence[Cell], names: Mapping[int, str]) -> list[Plain]:
     ]
 
 
-def _strike(run: Run, requests: Iterable[RequestLatency]) -> Plain | None:
+def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
     strike = run.strike
     if strike is None:
         return None
@@ -181,7 +181,7 @@ def _strike(run: Run, requests: Iterable[RequestLatency]) -> Plain | None:
     }  # fmt: skip
 
 
-def _steps(run: Run, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
+def _steps(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
     for step in run.steps:
         matching = [request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix]
         statuses = Counter(request.status for request in matching)

@@ -8,9 +8,9 @@ from html import escape
 from typing import Any, Final
 
 from ops.lab.report import tables
-from ops.lab.report.charts import Mark, Series, bars, dots, lines
+from ops.lab.report.charts import AxisMarker, Series, bars, dots, lines
 from ops.lab.report.over_time import FACULTIES, over_time
-from ops.lab.report.tables import Table, Words, load_name
+from ops.lab.report.tables import ReportTable, Words, load_name
 
 Plain = Mapping[str, Any]
 
@@ -141,9 +141,9 @@ def _timeline(strike: Plain, words: Words) -> str:
         Series(words[pattern], [(began, max(took, 0.1)) for began, took, own in strike["timeline"] if own == pattern])
         for pattern in patterns
     ]
-    marks = [Mark(0, words["killed"])]
+    marks = [AxisMarker(0, words["killed"])]
     if strike["first_reply_ms"] is not None:
-        marks.append(Mark(strike["first_reply_ms"], words["first_result"]))
+        marks.append(AxisMarker(strike["first_reply_ms"], words["first_result"]))
     return _charts([_figure(words["timeline"], dots(
         series, words["since_kill"], words["request_ms"], marks, log_y=True,
     ))])  # fmt: skip
@@ -240,7 +240,7 @@ def _charts(figures: Sequence[str]) -> str:
     return f'<div class="charts">{"".join(figures)}</div>\n' if any(figures) else ""
 
 
-def _table(table: Table, kind: str = "", last_cell_classes: Sequence[str] = ()) -> str:
+def _table(table: ReportTable, kind: str = "", last_cell_classes: Sequence[str] = ()) -> str:
     """Render a table. Cells carry a `data-label`, so that narrow screens can show each row as a labeled block."""
     head = "".join(f"<th>{escape(column)}</th>" for column in table.columns)
     body = []

@@ -9,8 +9,8 @@ from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.program_crowd import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.lab.report.facts import Load, Round, Step, Strike
-from ops.lab.report.stage import Stage
+from ops.lab.report.facts import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
+from ops.lab.report.stage import LoadDriver
 from projections.rooms.timings import FinalReply
 
 FACULTIES: Final = 5
@@ -26,18 +26,18 @@ STEPS: Final = (10, 50, 200, 500)
 STEP_REQUESTS_MIN: Final = 400
 
 
-def loads(*, mirrored: bool) -> list[Load]:
+def loads(*, mirrored: bool) -> list[LoadSpec]:
     """Return the loads in the column order of Table 3: for each pattern, the minimum and then the maximum."""
     rooms = (MINIMUM, MAXIMUM, *(MIRRORED if mirrored else ()))
-    return [Load(pattern, *asked) for pattern in PATTERNS for asked in rooms]
+    return [LoadSpec(pattern, *asked) for pattern in PATTERNS for asked in rooms]
 
 
-def warm_up(stage: Stage) -> None:
+def warm_up(stage: LoadDriver) -> None:
     """Send one request per program, so that one-time startup costs are not measured."""
     stage.ask(stage.many(len(stage.config.faculties) * 5, 1, 0, "warm-up"), STRUCK_IN_FLIGHT)
 
 
-def rounds(stage: Stage, columns: Iterable[Load], repeat: int) -> Iterator[Round]:
+def rounds(stage: LoadDriver, columns: Iterable[LoadSpec], repeat: int) -> Iterator[LoadRound]:
     """Run each load `repeat` times, each time in a new term, with five faculties of five programs sending at once."""
     for number in range(1, repeat + 1):
         for load in columns:
@@ -49,10 +49,10 @@ def rounds(stage: Stage, columns: Iterable[Load], repeat: int) -> Iterator[Round
             ]
             began_us = read_clock().boot_us
             stage.ask(requests, len(requests))
-            yield Round(load, term, began_us, read_clock().boot_us)
+            yield LoadRound(load, term, began_us, read_clock().boot_us)
 
 
-def strike(stage: Stage) -> Strike:
+def strike(stage: LoadDriver) -> PrimaryKill:
     """Kill the primary after half of the results, wait for the remaining results, and restart it."""
     requests = stage.many(STRUCK_REQUESTS, *MINIMUM, "struck")
     primary = stage.primary()
@@ -70,14 +70,14 @@ def strike(stage: Stage) -> Strike:
     stage.heal(primary["name"])
     later = [result.began_us + result.us for result in results if (result.epoch or 0) > primary["epoch"]]
     terms = list(dict.fromkeys(pending.request.term or "" for pending in requests))
-    return Strike(primary["name"], primary["epoch"], killed_us, min(later, default=None), terms)
+    return PrimaryKill(primary["name"], primary["epoch"], killed_us, min(later, default=None), terms)
 
 
-def stress(stage: Stage) -> Iterator[Step]:
+def stress(stage: LoadDriver) -> Iterator[ConcurrencyStep]:
     """Run the load at each concurrency level in `STEPS`."""
     for in_flight in STEPS:
         prefix = f"stress-{in_flight}"
         requests = stage.many(max(STEP_REQUESTS_MIN, 2 * in_flight), *MINIMUM, prefix)
         began_us = read_clock().boot_us
         stage.ask(requests, in_flight)
-        yield Step(in_flight, prefix, began_us, read_clock().boot_us)
+        yield ConcurrencyStep(in_flight, prefix, began_us, read_clock().boot_us)

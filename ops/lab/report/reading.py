@@ -40,7 +40,7 @@ def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalRepl
 def longest_log(config: ClusterConfig) -> Path:
     """Return the data directory of the local server with the longest committed log.
 
-    Raise `Stopped` if no server is on this machine, or `LogError` if a log cannot be read.
+    Raise `CommandExit` if no server is on this machine, or `LogError` if a log cannot be read.
     """
     return furthest(logs_here(config))
 

@@ -18,8 +18,16 @@ from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import running_cluster
 from ops.lab.report import cases, performance
 from ops.lab.report.closed_doors import cp11
-from ops.lab.report.facts import CLUSTER, Case, Round, Run, Step, Strike, write_run
-from ops.lab.report.stage import Stage, opened_stage
+from ops.lab.report.facts import (
+    CLUSTER,
+    AcceptanceResult,
+    ConcurrencyStep,
+    LoadRound,
+    PrimaryKill,
+    RunRecord,
+    write_run,
+)
+from ops.lab.report.stage import LoadDriver, opened_stage
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.usage import UsageSampler
 from ops.lab.scratch import free_base_port
@@ -28,7 +36,7 @@ from projections.rooms.timings import DEFINITE
 FACULTIES = 2 * performance.FACULTIES
 
 
-class Plan(NamedTuple):
+class RunOptions(NamedTuple):
     """The options of a run: rounds per load, and whether to add mirrored loads, a failover and the acceptance cases."""
 
     repeat: int = 1
@@ -37,10 +45,10 @@ class Plan(NamedTuple):
     cases: bool = False
 
 
-def run(directory: Path, plan: Plan, say: Callable[[str], None]) -> None:
+def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
     """Execute `plan` on a new cluster under `directory` and save the results there.
 
-    May raise `Stopped` or `OSError`.
+    May raise `CommandExit` or `OSError`.
     """
     began, began_s = datetime.now(UTC), time.monotonic()
     config = prepare(directory / CLUSTER, base_port=free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={})
@@ -56,7 +64,7 @@ def run(directory: Path, plan: Plan, say: Callable[[str], None]) -> None:
         measured.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
     write_run(
         directory,
-        Run(
+        RunRecord(
             began=began.isoformat(timespec="seconds"),
             seconds=round(time.monotonic() - began_s, 1),
             repeat=plan.repeat,
@@ -73,13 +81,13 @@ def run(directory: Path, plan: Plan, say: Callable[[str], None]) -> None:
 
 
 class _Measurements(NamedTuple):
-    rounds: list[Round]
-    strike: Strike | None
-    steps: list[Step]
-    cases: list[Case]
+    rounds: list[LoadRound]
+    strike: PrimaryKill | None
+    steps: list[ConcurrencyStep]
+    cases: list[AcceptanceResult]
 
 
-def _measure(stage: Stage, plan: Plan, directory: Path, say: Callable[[str], None]) -> _Measurements:
+def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable[[str], None]) -> _Measurements:
     performance.warm_up(stage)
     columns = performance.loads(mirrored=plan.mirrored)
     rounds = []
@@ -94,42 +102,50 @@ def _measure(stage: Stage, plan: Plan, directory: Path, say: Callable[[str], Non
     steps = list(performance.stress(stage))
     met = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
     cp10 = partial(cases.cp10, directory=directory / CLUSTER)
-    checks: list[Callable[[Stage], Case]] = [cases.cp1, cases.cp2, cases.cp3, cases.cp4, cases.cp5, cp10, cp11]
+    checks: list[Callable[[LoadDriver], AcceptanceResult]] = [
+        cases.cp1,
+        cases.cp2,
+        cases.cp3,
+        cases.cp4,
+        cases.cp5,
+        cp10,
+        cp11,
+    ]
     for case in checks:
         met.append(case(stage))
         say(f"{met[-1].name}: {met[-1].is_met}")
     return _Measurements(rounds, strike, steps, met)
 
 
-def _cp7(stage: Stage, rounds: list[Round]) -> Case:
+def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
     """Check that Table 3 is complete: every request of every load got a final result."""
     answered = Counter(item.term for item in stage.told if item.status in DEFINITE)
     requests = sum(answered[item.term] for item in rounds)
     filled = len({item.load for item in rounds if answered[item.term]})
     loads = len({item.load for item in rounds})
     expected = len(rounds) * performance.FACULTIES * performance.FACULTIES
-    return Case("CP7", filled == loads and requests == expected, "observed_CP7",
+    return AcceptanceResult("CP7", filled == loads and requests == expected, "observed_CP7",
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 
 
-def _cp8(stage: Stage, strike: Strike | None) -> Case:
+def _cp8(stage: LoadDriver, strike: PrimaryKill | None) -> AcceptanceResult:
     assert strike is not None, "a run with acceptance cases must include the failover"
     results = [item for item in stage.told if item.term in strike.terms]
     satisfied = sum(item.status == "ACCEPTED" for item in results)
     ms = strike.first_reply_ms
-    return Case("CP8", ms is not None and satisfied == len(results), "observed_CP8",
+    return AcceptanceResult("CP8", ms is not None and satisfied == len(results), "observed_CP8",
                 {"server": strike.server, "ms": None if ms is None else round(ms), "satisfied": satisfied,
                  "requests": len(results)})  # fmt: skip
 
 
-def _cp9(stage: Stage, steps: list[Step]) -> Case:
+def _cp9(stage: LoadDriver, steps: list[ConcurrencyStep]) -> AcceptanceResult:
     worst_ms, asked = 0.0, [item for item in stage.told if (item.term or "").startswith("stress-")]
     for step in steps:
         ordered = sorted(item.us for item in asked if (item.term or "").rpartition("-")[0] == step.term_prefix)
         worst_ms = max(worst_ms, nearest_rank(ordered, 99) / 1_000)
     answered = sum(item.status in DEFINITE for item in asked)
     alive = not stage.cluster.supervisor.turn() and unreadiness(observe(stage.config)) is None
-    return Case("CP9", alive and answered == len(asked), "observed_CP9",
+    return AcceptanceResult("CP9", alive and answered == len(asked), "observed_CP9",
                 {"in_flight": max(step.in_flight for step in steps), "answered": answered, "requests": len(asked),
                  "p99": round(worst_ms), "alive": alive})  # fmt: skip
 

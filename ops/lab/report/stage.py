@@ -17,7 +17,7 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import RunningCluster
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 from projections.rooms.timings import FinalReply
 
 HEALED_WITHIN_S: Final = 30.0
@@ -25,7 +25,7 @@ TERM_REQUESTS: Final = 40
 """The number of requests for 7 classrooms and 2 labs that are certain to fit in one term of the default catalog."""
 
 
-class Stage:
+class LoadDriver:
     """Send requests to a running cluster and record the results.
 
     `told` lists every result that a program received, in order of completion. `journal` records the results for
@@ -72,10 +72,10 @@ class Stage:
         ]
 
     def primary(self) -> dict[str, Any]:
-        """Return the status of the primary, or raise `Stopped` if there is none."""
+        """Return the status of the primary, or raise `CommandExit` if there is none."""
         active = [server for server in observe(self.config)["servers"] if server["active"]]
         if not active:
-            raise Stopped("no server is active", UNREACHABLE)
+            raise CommandExit("no server is active", UNREACHABLE)
         return dict(active[0])
 
     def kill(self, server: dict[str, Any], number: signal.Signals = signal.SIGKILL) -> None:
@@ -83,13 +83,13 @@ class Stage:
         os.kill(server["pid"], number)
 
     def heal(self, killed: str) -> None:
-        """Restart a killed server and wait until the cluster is in sync. Raise `Stopped` on failure."""
+        """Restart a killed server and wait until the cluster is in sync. Raise `CommandExit` on failure."""
         self.cluster.supervisor.revive(f"server-{killed}")
         self.cluster.supervisor.await_ready(lambda: unreadiness(observe(self.config)), HEALED_WITHIN_S)
 
 
 @contextmanager
-def opened_stage(cluster: RunningCluster) -> Iterator[Stage]:
-    """Create a `Stage` for a ready cluster, and close its sockets on exit."""
+def opened_stage(cluster: RunningCluster) -> Iterator[LoadDriver]:
+    """Create a `LoadDriver` for a ready cluster, and close its sockets on exit."""
     with context() as sockets:
-        yield Stage(cluster, sockets)
+        yield LoadDriver(cluster, sockets)

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 PERCENTS: Final = (50, 95, 99)
 
 
-class Summary(NamedTuple):
+class LatencySummary(NamedTuple):
     """Statistics of `measured` durations, in milliseconds with microsecond precision."""
 
     measured: int
@@ -26,13 +26,13 @@ def nearest_rank(ordered: Sequence[int], percent: int) -> int:
     return ordered[-(-percent * len(ordered) // 100) - 1]
 
 
-def summarise(durations_us: Iterable[int | None]) -> Summary | None:
+def summarise(durations_us: Iterable[int | None]) -> LatencySummary | None:
     """Summarize the durations, ignoring None values. Return None if there are no measurements."""
     ordered = sorted(us for us in durations_us if us is not None)
     if not ordered:
         return None
     percentiles = (_ms(nearest_rank(ordered, percent)) for percent in PERCENTS)
-    return Summary(
+    return LatencySummary(
         len(ordered), round(sum(ordered) / len(ordered) / 1_000, 3), _ms(ordered[0]), _ms(ordered[-1]), *percentiles
     )
 

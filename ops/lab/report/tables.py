@@ -16,7 +16,7 @@ OUTCOMES: Final = ("satisfied", "denied", "canceled", "refused", "unanswered")
 """
 
 
-class Table(NamedTuple):
+class ReportTable(NamedTuple):
     """A table of text whose first column labels the rows. `labels` are shorter column titles for narrow layouts."""
 
     columns: Sequence[str]
@@ -31,13 +31,14 @@ def load_name(load: Plain) -> str:
 
 
 def load_title(load: Plain, words: Words) -> str:
-    """Return a load's column title in Table 3."""
+    """Return a load's column title in ReportTable 3."""
     asks = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
     return f"{words[load['pattern']]}: {asks}"
 
 
-def table3(figures: Plain, words: Words) -> Table:
-    """Build Table 3 (CP7): the rows that the specification requires, in its order, followed by additional ones."""
+def table3(figures: Plain, words: Words) -> ReportTable:
+    """Build ReportTable 3 (CP7): the rows that the specification requires, in its order, followed by additional ones.
+    """
     loads = figures["loads"]
     rows = [
         [words["server_mean"], *(_figure(load["server"], "mean_ms") for load in loads)],
@@ -50,10 +51,10 @@ def table3(figures: Plain, words: Words) -> Table:
         [words["per_second"], *(tenths(load["per_second"]) for load in loads)],
     ]  # fmt: skip
     columns = [words["measure"], *(load_title(load, words) for load in loads)]
-    return Table(columns, rows, [words["measure"], *map(load_name, loads)])
+    return ReportTable(columns, rows, [words["measure"], *map(load_name, loads)])
 
 
-def programs(figures: Plain, words: Words) -> Table:
+def programs(figures: Plain, words: Words) -> ReportTable:
     """Build the table of each program's satisfied and unsatisfied requests, by load."""
     loads = figures["loads"]
     rows = []
@@ -64,7 +65,7 @@ def programs(figures: Plain, words: Words) -> Table:
     return _table([words["program"], words["faculty"], *map(load_name, loads)], rows)
 
 
-def legs(figures: Plain, words: Words) -> Table:
+def legs(figures: Plain, words: Words) -> ReportTable:
     """Build the table of latency statistics for each protocol leg of each load."""
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
     rows = [
@@ -80,7 +81,7 @@ def legs(figures: Plain, words: Words) -> Table:
     return _table([words[head] for head in heads], rows)
 
 
-def recoveries(figures: Plain, words: Words) -> Table:
+def recoveries(figures: Plain, words: Words) -> ReportTable:
     """Build the table of failovers and their phase durations. The first row also has the delay that programs saw."""
     strike = figures["strike"]
     rows = []
@@ -91,7 +92,7 @@ def recoveries(figures: Plain, words: Words) -> Table:
     return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)
 
 
-def steps(figures: Plain, words: Words) -> Table:
+def steps(figures: Plain, words: Words) -> ReportTable:
     """Build the table of stress test results by concurrency level."""
     rows = [
         [str(step[name]) for name in ("in_flight", "requests", "answered", "refused")]
@@ -102,14 +103,14 @@ def steps(figures: Plain, words: Words) -> Table:
     return _table([words[name] for name in names], rows)
 
 
-def usage(figures: Plain, words: Words) -> Table:
+def usage(figures: Plain, words: Words) -> ReportTable:
     """Build the table of CPU and memory usage by process."""
     names = ("cpu_mean_percent", "cpu_max_percent", "resident_max_mb")
     rows = [[key["process"], *(tenths(key[name]) for name in names)] for key in figures["usage"]]
     return _table([words[key] for key in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
 
 
-def cases(figures: Plain, words: Words) -> Table:
+def cases(figures: Plain, words: Words) -> ReportTable:
     """Build the table of expected and observed results for the acceptance cases CP1 to CP11."""
     verdicts = {True: words["met"], False: words["not_met"], None: words["not_measured"]}
     rows = [
@@ -174,8 +175,8 @@ def tenths(figure: float | None) -> str:
     return NOTHING if figure is None else f"{figure:.1f}"
 
 
-def _table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Table:
-    return Table(columns, rows, columns)
+def _table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> ReportTable:
+    return ReportTable(columns, rows, columns)
 
 
 def _key(load: Plain) -> tuple[Any, ...]:

@@ -10,7 +10,7 @@ from threading import Event, Thread
 from typing import Final
 
 from nodes.process.loop import read_clock
-from ops.lab.report.facts import Usage
+from ops.lab.report.facts import ResourceUsage
 
 EVERY_S: Final = 0.1
 SAMPLES_MAX: Final = 600
@@ -50,12 +50,12 @@ class UsageSampler:
         self._thread = Thread(target=self._run, name="usage-sampler", daemon=True)
         self._thread.start()
 
-    def stop(self) -> list[Usage]:
+    def stop(self) -> list[ResourceUsage]:
         """Stop sampling and return the samples, sorted by process name."""
         self._stopping.set()
         self._thread.join()
         return [
-            Usage(name, series.at_us, series.cpu_percent, series.resident_bytes)
+            ResourceUsage(name, series.at_us, series.cpu_percent, series.resident_bytes)
             for name, series in sorted(self._series.items())
         ]
 

@@ -15,8 +15,8 @@ from ops.lab.sim.mutant_search import search
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.pool import open_pool
 from ops.lab.sim.progress import progress
-from ops.lab.sim.shrink import Shrunk, shrink, watch
-from ops.lab.sim.suite import LOADS, NOTHING, Failure, Schedule, run_directed, run_parallel
+from ops.lab.sim.shrink import ShrinkResult, shrink, watch
+from ops.lab.sim.suite import LOADS, NOTHING, ScheduleFailure, SeededSchedule, run_directed, run_parallel
 from ops.terminal.exits import OK, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option
 
@@ -80,7 +80,7 @@ def sim(
     if search_mutants:
         failed = _search([mutant] if mutant else list(MUTANTS), names, span, jobs, output)
     elif trace or altered:
-        schedules = [Schedule(load, number, without, calm, draw) for number in span for load in names]
+        schedules = [SeededSchedule(load, number, without, calm, draw) for number in span for load in names]
         failed = _show(schedules, mutant, output)
     else:
         failed = _run(names, span, mutant, jobs, output, directed=seed is None)
@@ -101,14 +101,14 @@ def _run(names: tuple[str, ...], seeds: range, mutant: str | None, jobs: int, ou
     return failure is not None
 
 
-def _shrink_failure(failure: Failure | None, mutant: str | None) -> Shrunk | None:
-    if failure is None or not isinstance(failure.where, Schedule):
+def _shrink_failure(failure: ScheduleFailure | None, mutant: str | None) -> ShrinkResult | None:
+    if failure is None or not isinstance(failure.where, SeededSchedule):
         return None  # directed schedules are already minimal
     click.echo(f"{failure}\nlooking for fewer faults that cause the same violation", err=True)
     return shrink(failure.where, mutant)
 
 
-def _show(schedules: list[Schedule], mutant: str | None, output: str) -> bool:
+def _show(schedules: list[SeededSchedule], mutant: str | None, output: str) -> bool:
     """Run schedules and print their traces, stopping at the first failure. Return whether one failed."""
     started = time.monotonic()
     runs, failure = 0, None

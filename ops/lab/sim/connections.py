@@ -13,7 +13,7 @@ from es.testing.cluster import SimulatedCluster
 from es.testing.world import LINK_US
 
 
-class Connections:
+class VirtualConnections:
     """Carry messages between programs, faculties and servers, subject to the cluster's faults and cut links."""
 
     def __init__(self, cluster: SimulatedCluster) -> None:

@@ -16,7 +16,7 @@ from es.testing.faults import CALM
 from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
-from ops.lab.sim.connections import Connections
+from ops.lab.sim.connections import VirtualConnections
 from ops.lab.sim.faculty_journal import FacultyJournal
 from ops.lab.sim.small_rooms import nothing_held
 from ops.lab.sim.virtual_faculty import ASYNC, LBB, VirtualFaculty
@@ -44,7 +44,7 @@ CUT_US = (50_000, 1_200_000)
 
 
 @dataclass(slots=True)
-class Program:
+class SimulatedProgram:
     """A simulated program that sends requests to one faculty and occasionally changes its name.
 
     `asking` is the outstanding request and `peer` is its connection. `rival` is a companion client that sends a
@@ -56,7 +56,7 @@ class Program:
     encoding: Encoding
     limit: AdaptiveTimeout
     request: ProgramRequest
-    rival: Program | None = None
+    rival: SimulatedProgram | None = None
     asking: RequestRetryState | None = None
     peer: bytes = b""
     connections: int = 0
@@ -72,11 +72,11 @@ class FacultiesLoad:
         self.commands = 0
         self.transactions = 0
         self.stopped = False
-        self.programs: list[Program] = []
-        self.waiting: dict[bytes, Program] = {}
+        self.programs: list[SimulatedProgram] = []
+        self.waiting: dict[bytes, SimulatedProgram] = {}
         self.faculties: dict[str, VirtualFaculty] = {}
         self.cluster: SimulatedCluster
-        self.network: Connections
+        self.network: VirtualConnections
         self.servers: VirtualServers
 
     # -- Load interface
@@ -85,7 +85,7 @@ class FacultiesLoad:
         """Start the faculties and frontends, and start each program after a random delay."""
         self.cluster = cluster
         self.journal.checker = cluster.checker
-        self.network = Connections(cluster)
+        self.network = VirtualConnections(cluster)
         self.servers = VirtualServers(cluster, self._to_peer, self._publish, self.journal.said)
         for faculty_id, pattern in enumerate(PATTERNS, start=1):
             names = [f"program {faculty_id}{letter}" for letter in "abcdefgh"[:PROGRAMS]]
@@ -94,8 +94,8 @@ class FacultiesLoad:
             for name in names:
                 encoding = self.random.choice(list(Encoding))
                 request = ProgramRequest(name, 1, 0)
-                rival = Program(f"{name}, rival", faculty, encoding, AdaptiveTimeout(*LIMIT_US), request)
-                program = Program(name, faculty, encoding, AdaptiveTimeout(*LIMIT_US), request, rival)
+                rival = SimulatedProgram(f"{name}, rival", faculty, encoding, AdaptiveTimeout(*LIMIT_US), request)
+                program = SimulatedProgram(name, faculty, encoding, AdaptiveTimeout(*LIMIT_US), request, rival)
                 self.programs.append(program)
                 cluster.after(self.random.randint(*THINK_US), self._begin, program)
         self._plan_fault()
@@ -120,7 +120,7 @@ class FacultiesLoad:
 
     # -- programs
 
-    def _begin(self, program: Program) -> None:
+    def _begin(self, program: SimulatedProgram) -> None:
         """Start a new transaction."""
         if self.stopped:
             return
@@ -138,7 +138,7 @@ class FacultiesLoad:
         if draw.random() < RIVALS:
             self.cluster.after(draw.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
 
-    def _ask(self, program: Program) -> None:
+    def _ask(self, program: SimulatedProgram) -> None:
         program.is_done = False
         request = program.request
         assert request.transaction_id is not None
@@ -146,7 +146,7 @@ class FacultiesLoad:
         program.asking = RequestRetryState(request, program.limit, self.cluster.now_us, program.encoding)
         self._attempt(program, program.asking)
 
-    def _attempt(self, program: Program, asking: RequestRetryState) -> None:
+    def _attempt(self, program: SimulatedProgram, asking: RequestRetryState) -> None:
         """Close the current connection and retry on a new one, or give up if no attempts remain."""
         if program.asking is not asking:
             return
@@ -163,7 +163,7 @@ class FacultiesLoad:
         self.network.send(program.name, faculty.name, faculty.on_request, program.peer, asking.payload)
         self.cluster.after(max(until_us - now_us, 0), self._time_out, program, asking, program.connections)
 
-    def _time_out(self, program: Program, asking: RequestRetryState, connection: int) -> None:
+    def _time_out(self, program: SimulatedProgram, asking: RequestRetryState, connection: int) -> None:
         if program.asking is asking and program.connections == connection:
             self._attempt(program, asking)
 
@@ -177,7 +177,7 @@ class FacultiesLoad:
         else:
             self._on_reply(program, reply)
 
-    def _on_no_answer(self, program: Program, no_answer: NoAnswer) -> None:
+    def _on_no_answer(self, program: SimulatedProgram, no_answer: NoAnswer) -> None:
         program.asking = None
         self.cluster.counts["programs without an answer"] += 1
         self.journal.left_in_doubt((program.faculty.id, no_answer.transaction_id), program.request)
@@ -186,7 +186,7 @@ class FacultiesLoad:
         else:
             self.cluster.after(self.random.randint(*PAUSE_US), self._ask, program)
 
-    def _on_reply(self, program: Program, reply: ProgramReply) -> None:
+    def _on_reply(self, program: SimulatedProgram, reply: ProgramReply) -> None:
         program.asking = None
         res, draw = reply.res, self.random
         self.cluster.counts[f"programs told {res.status}"] += 1
@@ -200,25 +200,25 @@ class FacultiesLoad:
             self.cluster.after(draw.randint(*PAUSE_US), self._ask, program)
             return
         program.is_done = True
-        next_step: Callable[[Program], None] = self._begin
+        next_step: Callable[[SimulatedProgram], None] = self._begin
         if res.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
             next_step = self._repeat if chance < 0.2 else self._send_conflict
         self.cluster.after(draw.randint(*(PAUSE_US if res.status == UNAVAILABLE else THINK_US)), next_step, program)
 
-    def _repeat(self, program: Program) -> None:
+    def _repeat(self, program: SimulatedProgram) -> None:
         """Send the same request with the same id, which must return the same result."""
         if not self.stopped:
             self.commands += 1
             self._ask(program)
 
-    def _send_conflict(self, program: Program) -> None:
+    def _send_conflict(self, program: SimulatedProgram) -> None:
         """Send a different request with the same id, which must return a conflict."""
         if not self.stopped:
             self.commands += 1
             program.request = program.request._replace(classrooms=program.request.classrooms + 1)
             self._ask(program)
 
-    def _send_rival_conflict(self, program: Program, request: ProgramRequest) -> None:
+    def _send_rival_conflict(self, program: SimulatedProgram, request: ProgramRequest) -> None:
         """Have the rival send a different request with the same id, during or shortly after the original."""
         rival = program.rival
         if rival is not None and rival.is_done and not self.stopped:

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 from es.log.base import EventLog
 from es.testing.checker import InvariantViolation
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
-from ops.lab.sim.journal import Journal
+from ops.lab.sim.journal import ClientJournal
 from projections.rooms import commands, events
 from projections.rooms.checker import Transaction
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
@@ -18,8 +18,8 @@ Asked: TypeAlias = tuple[Transaction, ProgramRequest]
 """A request with its transaction. Conflicting requests share a transaction."""
 
 
-class FacultyJournal(Journal):
-    """A `Journal` that follows each reply from the server's kernel through the faculty to the program.
+class FacultyJournal(ClientJournal):
+    """A `ClientJournal` that follows each reply from the server's kernel through the faculty to the program.
 
     `own_term` is the default term for requests that name none.
     """
@@ -164,7 +164,7 @@ class FacultyJournal(Journal):
     # -- the log
 
     def check_log(self, log: EventLog) -> None:
-        """Run the `Journal` checks, then check every receipt and every logged request (A10).
+        """Run the `ClientJournal` checks, then check every receipt and every logged request (A10).
 
         A receipt's epoch and hash must match the log. The logged request must be the one whose program got the result,
         not one that was refused as UNAVAILABLE or as a conflict.

@@ -33,7 +33,7 @@ FORGOTTEN = {commands.TERM_CLOSED, commands.UNKNOWN_TRANSACTION}
 """Result codes that are allowed only once the transaction's term is being closed."""
 
 
-class Journal:
+class ClientJournal:
     """The requests and replies of every transaction, keyed by (faculty id, transaction id).
 
     Raises `InvariantViolation` as soon as a reply contradicts an earlier one (I5) or the real-time order of requests

@@ -6,16 +6,16 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import Pool
-from ops.lab.sim.suite import Failure, Schedule, Tally, chunks, run_directed, run_schedules
+from ops.lab.sim.pool import ProcessPool
+from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, SuiteTotals, chunks, run_directed, run_schedules
 
 
 class MutantResult(NamedTuple):
     """How a mutant was detected: the directed schedules that failed, and the first seeded failure, if any."""
 
     mutant: str
-    directed: tuple[Failure, ...]
-    seeded: Failure | None
+    directed: tuple[ScheduleFailure, ...]
+    seeded: ScheduleFailure | None
 
     @property
     def survives(self) -> bool:
@@ -29,23 +29,23 @@ class MutantResult(NamedTuple):
         return {
             "mutant": self.mutant,
             "rule": MUTANTS[self.mutant].rule,
-            "load": schedule.load if isinstance(schedule, Schedule) else None,
-            "seed": schedule.seed if isinstance(schedule, Schedule) else None,
+            "load": schedule.load if isinstance(schedule, SeededSchedule) else None,
+            "seed": schedule.seed if isinstance(schedule, SeededSchedule) else None,
             "invariant": failures[0].invariant if failures else None,
             "directed": [str(failure.where) for failure in self.directed],
         }
 
 
 def search(
-    pool: Pool, names: Sequence[str], loads: Sequence[str], seeds: range, tell: Callable[[int], None]
+    pool: ProcessPool, names: Sequence[str], loads: Sequence[str], seeds: range, tell: Callable[[int], None]
 ) -> list[MutantResult]:
     """Run each mutant until a seed detects it, then run the directed schedules against it.
 
     `tell` is called with the number of mutants that seeds have detected so far.
     """
-    seeded: dict[str, Failure] = {}
+    seeded: dict[str, ScheduleFailure] = {}
 
-    def tasks() -> Iterator[tuple[str, list[Schedule]]]:
+    def tasks() -> Iterator[tuple[str, list[SeededSchedule]]]:
         for chunk in chunks(loads, seeds):
             yield from ((name, chunk) for name in names if name not in seeded)
 
@@ -56,5 +56,5 @@ def search(
     return [MutantResult(name, tuple(run_directed(name)), seeded.get(name)) for name in names]
 
 
-def _run(mutant: str, schedules: Sequence[Schedule]) -> tuple[str, Tally]:
+def _run(mutant: str, schedules: Sequence[SeededSchedule]) -> tuple[str, SuiteTotals]:
     return mutant, run_schedules(schedules, mutant)

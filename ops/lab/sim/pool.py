@@ -25,7 +25,7 @@ _fork = get_context("fork")
 Result = TypeVar("Result")
 
 
-class Pool:
+class ProcessPool:
     """Run tasks in `jobs` worker processes, or in this process if `executor` is None."""
 
     def __init__(self, executor: ProcessPoolExecutor | None, jobs: int) -> None:
@@ -47,16 +47,16 @@ class Pool:
 
 
 @contextmanager
-def open_pool(jobs: int) -> Iterator[Pool]:
+def open_pool(jobs: int) -> Iterator[ProcessPool]:
     """Open a pool for the duration of the block. Tasks still queued at its end are cancelled."""
     if jobs == 1:
-        yield Pool(None, 1)
+        yield ProcessPool(None, 1)
         return
     others = active_children()
     with ProcessPoolExecutor(jobs, _fork, initializer=_prepare, initargs=(os.getpid(),)) as executor:
         try:
             _start(executor)
-            yield Pool(executor, jobs)
+            yield ProcessPool(executor, jobs)
         except BaseException:
             for worker in active_children():
                 if worker not in others:

@@ -1,4 +1,4 @@
-"""Print simulator results as text or as a JSON `Outcome`."""
+"""Print simulator results as text or as a JSON `CheckResult`."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import click
 
 from es.testing.directed import DIRECTED
 from ops.lab import outcome
-from ops.lab.outcome import Outcome
+from ops.lab.outcome import CheckResult
 from ops.lab.sim.mutant_search import MutantResult
 from ops.lab.sim.revision import revision
-from ops.lab.sim.shrink import Shrunk
-from ops.lab.sim.suite import LOADS, Failure, Tally
+from ops.lab.sim.shrink import ShrinkResult
+from ops.lab.sim.suite import LOADS, ScheduleFailure, SuiteTotals
 from ops.terminal.output import JSON, print_table
 
 NAME = "sim"
@@ -22,8 +22,8 @@ MUTANT_COLUMNS = ("mutant", "rule", "load", "seed", "invariant", "directed")
 
 
 def show_run(
-    tally: Tally, failure: Failure | None, shrunk: Shrunk | None, mutant: str | None, jobs: int, seconds: float,
-    output: str,
+    tally: SuiteTotals, failure: ScheduleFailure | None, shrunk: ShrinkResult | None, mutant: str | None, jobs: int,
+    seconds: float, output: str,
 ) -> None:  # fmt: skip
     """Print the statistics and coverage of a run, and its failure if there was one."""
     runs = tally.schedules + (shrunk is not None)
@@ -49,7 +49,7 @@ def show_run(
     _show_failure(failure, shrunk, mutant)
 
 
-def show_traced(runs: int, failure: Failure | None, mutant: str | None, seconds: float, output: str) -> None:
+def show_traced(runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, output: str) -> None:
     """Print the outcome of schedules whose traces were already printed."""
     if output == JSON:
         _show_json(runs, failure, mutant, seconds, {"commit": revision()})
@@ -63,11 +63,11 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
     survivors = [result.mutant for result in found if result.survives]
     if output == JSON:
         failures = tuple(
-            outcome.Failure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
+            outcome.CheckFailure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
             for name in survivors
         )
         details = {"commit": revision(), "seeds": seeds, "mutants": rows}
-        outcome.show(Outcome("mutants", len(rows), failures, round(seconds, 1), details), output)
+        outcome.show(CheckResult("mutants", len(rows), failures, round(seconds, 1), details), output)
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
     by_seed = sum(result.seeded is not None for result in found)
@@ -80,13 +80,13 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
 
 
 def _show_json(
-    runs: int, failure: Failure | None, mutant: str | None, seconds: float, details: Mapping[str, Any]
+    runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, details: Mapping[str, Any]
 ) -> None:
-    failures = () if failure is None else (outcome.Failure(str(failure), failure.replay(mutant)),)
-    outcome.show(Outcome(NAME, runs, failures, round(seconds, 1), details), JSON)
+    failures = () if failure is None else (outcome.CheckFailure(str(failure), failure.replay(mutant)),)
+    outcome.show(CheckResult(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
-def _shrink_summary(shrunk: Shrunk) -> dict[str, Any]:
+def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:
     before, after = shrunk.before, shrunk.after
     return {
         "from_faults": len(before.struck),
@@ -96,7 +96,7 @@ def _shrink_summary(shrunk: Shrunk) -> dict[str, Any]:
     }
 
 
-def _show_coverage(tally: Tally) -> None:
+def _show_coverage(tally: SuiteTotals) -> None:
     """Print counts and coverage. List what never occurred only if the run had more schedules than there are loads."""
     click.echo(f"{tally.commands} commands before healing, {tally.faults} faults")
     for name in COUNTS_SHOWN:
@@ -108,7 +108,7 @@ def _show_coverage(tally: Tally) -> None:
             click.echo(f"{group} never covered:\n{listed}")
 
 
-def _show_failure(failure: Failure | None, shrunk: Shrunk | None, mutant: str | None) -> None:
+def _show_failure(failure: ScheduleFailure | None, shrunk: ShrinkResult | None, mutant: str | None) -> None:
     if failure is None:
         click.echo("no violation")
         return

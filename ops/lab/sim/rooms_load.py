@@ -12,7 +12,7 @@ from typing import Any
 
 from es.replication.effects import Refusal
 from es.testing.cluster import SimulatedCluster
-from ops.lab.sim.journal import Journal
+from ops.lab.sim.journal import ClientJournal
 from ops.lab.sim.small_rooms import nothing_held
 from projections.rooms import commands
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release, Reserve, Result
@@ -28,7 +28,7 @@ TERM_US = (600_000, 1_500_000)
 
 
 @dataclass(slots=True)
-class Client:
+class SimulatedClient:
     """State of one client. `command` is the outstanding command; `plan` is how it will answer a proposal."""
 
     name: int
@@ -45,14 +45,16 @@ class RoomsLoad:
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"rooms {seed}")
-        self.clients = [Client(name, name % FACULTIES + 1, self.random.choice("ab")) for name in range(CLIENTS)]
-        self.registrar = Client(CLIENTS, 0, "a")
+        self.clients = [
+            SimulatedClient(name, name % FACULTIES + 1, self.random.choice("ab")) for name in range(CLIENTS)
+        ]
+        self.registrar = SimulatedClient(CLIENTS, 0, "a")
         self.terms = [f"term-{number}" for number in range(OPEN_TERMS)]
         self.terms_ever = OPEN_TERMS
         self.transactions = 0
         self.commands = 0
         self.stopped = False
-        self.journal = Journal()
+        self.journal = ClientJournal()
         self.cluster: SimulatedCluster
 
     # -- Load interface
@@ -91,7 +93,7 @@ class RoomsLoad:
 
     # -- steps of a transaction
 
-    def _begin(self, client: Client) -> None:
+    def _begin(self, client: SimulatedClient) -> None:
         if self.stopped:
             return
         draw = self.random
@@ -104,24 +106,24 @@ class RoomsLoad:
         )  # fmt: skip
         self._ask(client, reserve)
 
-    def _ask(self, client: Client, command: commands.Command) -> None:
+    def _ask(self, client: SimulatedClient, command: commands.Command) -> None:
         client.number += 1
         client.command = command
         self.commands += 1
         self.journal.asked(command)
         self._send(client)
 
-    def _send(self, client: Client) -> None:
+    def _send(self, client: SimulatedClient) -> None:
         client.attempt += 1
         self.cluster.request(client.target, (client.name, client.number, client.command), NAME, client.command)
         self.cluster.after(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
 
-    def _repeat(self, client: Client, number: int, attempt: int) -> None:
+    def _repeat(self, client: SimulatedClient, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
             client.target = "b" if client.target == "a" else "a"
             self._send(client)
 
-    def _advance(self, client: Client, command: commands.Command, answer: Any) -> None:
+    def _advance(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
         """Send the transaction's next command, or schedule a new transaction."""
         if isinstance(answer, Proposal) and client.plan == "never":
             return  # `_repeat` keeps retrying until the hold expires
@@ -137,7 +139,7 @@ class RoomsLoad:
         else:
             self._ask(client, step)
 
-    def _next_step(self, client: Client, command: commands.Command, answer: Any) -> commands.Command | None:
+    def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
         draw = self.random.random()
         match command, answer:
             case Reserve(), Proposal():

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from es.testing.faults import RATES, FaultProfile
 from es.testing.mutants import applied
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.suite import Failure, Schedule, run_schedule
+from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, run_schedule
 
 RUNS_MAX = 2_000
 SECONDS_MAX = 60.0
@@ -17,11 +17,11 @@ DRAWS = 16
 """Message timings to try per candidate. Removing a fault changes all later timing, which can hide the failure."""
 
 
-class Seen(NamedTuple):
+class ScheduleRun(NamedTuple):
     """The outcome of a traced schedule: its failure, if any, its trace and the numbers of the injected faults."""
 
-    schedule: Schedule
-    failure: Failure | None
+    schedule: SeededSchedule
+    failure: ScheduleFailure | None
     trace: tuple[str, ...]
     struck: tuple[int, ...]
 
@@ -31,31 +31,31 @@ class Seen(NamedTuple):
         return len(self.struck), len(_rates(self.schedule))
 
 
-class Shrunk(NamedTuple):
+class ShrinkResult(NamedTuple):
     """A failure before and after shrinking, and the number of schedules that were run to shrink it."""
 
-    before: Seen
-    after: Seen
+    before: ScheduleRun
+    after: ScheduleRun
     runs: int
 
 
-def watch(schedule: Schedule, mutant: str | None) -> Seen:
+def watch(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
     """Run a schedule with tracing. If it fails, the last trace line is the violation."""
     trace: list[str] = []
     struck: list[int] = []
-    failure: Failure | None = None
+    failure: ScheduleFailure | None = None
     with applied(MUTANTS[mutant] if mutant else None):
         try:
             run_schedule(schedule, trace, struck)
         except Exception as error:  # noqa: BLE001 - any exception is a finding
-            failure = Failure.of(schedule, error)
+            failure = ScheduleFailure.of(schedule, error)
             trace.append(f"VIOLATION {failure.sentence}")
-    return Seen(schedule, failure, tuple(trace), tuple(struck))
+    return ScheduleRun(schedule, failure, tuple(trace), tuple(struck))
 
 
 def shrink(
-    schedule: Schedule, mutant: str | None, runs_max: int = RUNS_MAX, seconds_max: float = SECONDS_MAX
-) -> Shrunk:
+    schedule: SeededSchedule, mutant: str | None, runs_max: int = RUNS_MAX, seconds_max: float = SECONDS_MAX
+) -> ShrinkResult:
     """Greedily find a schedule with fewer faults that violates the same invariant.
 
     Like ddmin (Zeller and Hildebrandt, TSE 2002), remove halves, then quarters, down to single faults. Stop after
@@ -68,10 +68,10 @@ def shrink(
     search.calm()
     search.leave_out()
     search.calm()
-    return Shrunk(before, search.best, search.runs)
+    return ShrinkResult(before, search.best, search.runs)
 
 
-def _rates(schedule: Schedule) -> list[str]:
+def _rates(schedule: SeededSchedule) -> list[str]:
     """Return the names of the schedule's nonzero fault rates."""
     profile = FaultProfile.drawn(schedule.seed).calmed(schedule.calm)
     return [rate for rate in RATES if getattr(profile, rate) > 0]
@@ -80,7 +80,7 @@ def _rates(schedule: Schedule) -> list[str]:
 class _ShrinkSearch:
     """State of a shrinking search. `best` is the smallest failing schedule found so far."""
 
-    def __init__(self, before: Seen, invariant: str, mutant: str | None, runs_max: int, until_s: float) -> None:
+    def __init__(self, before: ScheduleRun, invariant: str, mutant: str | None, runs_max: int, until_s: float) -> None:
         self.best = before
         self.runs = 0
         self._invariant = invariant
@@ -118,11 +118,11 @@ class _ShrinkSearch:
                 index += length
         return left_out
 
-    def _try_draws(self, schedule: Schedule) -> bool:
+    def _try_draws(self, schedule: SeededSchedule) -> bool:
         draws = (self.best.schedule.draw, *range(DRAWS))
         return any(self._try(schedule._replace(draw=draw)) for draw in dict.fromkeys(draws))
 
-    def _try(self, schedule: Schedule) -> bool:
+    def _try(self, schedule: SeededSchedule) -> bool:
         if self.runs >= self._runs_max or time.monotonic() >= self._until_s:
             return False
         self.runs += 1

@@ -20,7 +20,7 @@ from es.testing.scenario import play
 from ops.lab.sim.chat_load import ChatLoad
 from ops.lab.sim.faculties_load import FacultiesLoad
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import Pool
+from ops.lab.sim.pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
 from ops.lab.sim.small_rooms import machine, machine_with_joined_rooms
 from ops.lab.sim.terms_load import TermsLoad
@@ -44,7 +44,7 @@ LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload
 SEEDS_PER_TASK = 20
 
 
-class Schedule(NamedTuple):
+class SeededSchedule(NamedTuple):
     """The parameters that reproduce one simulation run.
 
     `without` lists fault numbers to skip, `calm` lists fault rates to set to zero, and `draw` varies message delays and
@@ -68,18 +68,18 @@ class Schedule(NamedTuple):
         return f"--load {self.load} --seed {self.seed}{without}{calm}{draw}"
 
 
-class Failure(NamedTuple):
+class ScheduleFailure(NamedTuple):
     """A failure in a seeded schedule or, if `where` is a string, in the directed schedule of that name.
 
     `invariant` is the name of the violation, or the type of the exception that production code raised.
     """
 
-    where: Schedule | str
+    where: SeededSchedule | str
     invariant: str
     sentence: str
 
     @classmethod
-    def of(cls, where: Schedule | str, error: Exception) -> Failure:
+    def of(cls, where: SeededSchedule | str, error: Exception) -> ScheduleFailure:
         """Build a failure from the exception that a schedule raised."""
         if isinstance(error, InvariantViolation):
             return cls(where, error.name, str(error))
@@ -95,7 +95,7 @@ class Failure(NamedTuple):
         return f"aulario sim {options}" + (f' --mutant "{mutant}"' if mutant else "")
 
 
-class Tally(NamedTuple):
+class SuiteTotals(NamedTuple):
     """Totals over several schedules. `failure` is the first failure in seed order."""
 
     schedules: int
@@ -103,20 +103,20 @@ class Tally(NamedTuple):
     faults: int
     counts: Counter[str]
     coverage: FaultCoverage
-    failure: Failure | None
+    failure: ScheduleFailure | None
 
-    def __add__(self, other: Tally) -> Tally:  # type: ignore[override]
-        return Tally(
+    def __add__(self, other: SuiteTotals) -> SuiteTotals:  # type: ignore[override]
+        return SuiteTotals(
             self.schedules + other.schedules, self.commands + other.commands, self.faults + other.faults,
             self.counts + other.counts, self.coverage + other.coverage, self.failure or other.failure,
         )  # fmt: skip
 
 
-NOTHING = Tally(0, 0, 0, Counter(), NOT_COVERED, None)
+NOTHING = SuiteTotals(0, 0, 0, Counter(), NOT_COVERED, None)
 
 
 def run_schedule(
-    one: Schedule, trace: list[str] | None = None, struck: list[int] | None = None
+    one: SeededSchedule, trace: list[str] | None = None, struck: list[int] | None = None
 ) -> schedule.ScheduleResult:
     """Run one schedule. Exceptions from `es.testing.schedule.run` propagate."""
     machines, load = LOADS[one.load]
@@ -127,7 +127,7 @@ def run_schedule(
     )  # fmt: skip
 
 
-def run_schedules(schedules: Sequence[Schedule], mutant: str | None = None) -> Tally:
+def run_schedules(schedules: Sequence[SeededSchedule], mutant: str | None = None) -> SuiteTotals:
     """Run schedules in order until one fails, and return their totals."""
     tally = NOTHING
     with applied(MUTANTS[mutant] if mutant else None):
@@ -135,18 +135,18 @@ def run_schedules(schedules: Sequence[Schedule], mutant: str | None = None) -> T
             try:
                 result = run_schedule(current)
             except Exception as error:  # noqa: BLE001 - any exception is a finding
-                return tally._replace(failure=Failure.of(current, error))
-            tally += Tally(1, result.commands, result.faults, result.counts, result.coverage, None)
+                return tally._replace(failure=ScheduleFailure.of(current, error))
+            tally += SuiteTotals(1, result.commands, result.faults, result.counts, result.coverage, None)
     return tally
 
 
-def chunks(loads: Sequence[str], seeds: range) -> Iterator[list[Schedule]]:
+def chunks(loads: Sequence[str], seeds: range) -> Iterator[list[SeededSchedule]]:
     """Yield the schedules for every seed and workload, in order, in chunks sized for a worker process."""
     for start in range(0, len(seeds), SEEDS_PER_TASK):
-        yield [Schedule(load, seed) for seed in seeds[start : start + SEEDS_PER_TASK] for load in loads]
+        yield [SeededSchedule(load, seed) for seed in seeds[start : start + SEEDS_PER_TASK] for load in loads]
 
 
-def run_parallel(pool: Pool, loads: Sequence[str], seeds: range, mutant: str | None) -> Iterator[Tally]:
+def run_parallel(pool: ProcessPool, loads: Sequence[str], seeds: range, mutant: str | None) -> Iterator[SuiteTotals]:
     """Run every workload at every seed in `pool`, yielding running totals until the first failure."""
     tally = NOTHING
     for part in pool.in_order(run_schedules, ((chunk, mutant) for chunk in chunks(loads, seeds))):
@@ -156,7 +156,7 @@ def run_parallel(pool: Pool, loads: Sequence[str], seeds: range, mutant: str | N
             return
 
 
-def run_directed(mutant: str | None = None) -> list[Failure]:
+def run_directed(mutant: str | None = None) -> list[ScheduleFailure]:
     """Run all directed schedules and return their failures."""
     failures = []
     with applied(MUTANTS[mutant] if mutant else None):
@@ -164,5 +164,5 @@ def run_directed(mutant: str | None = None) -> list[Failure]:
             try:
                 play(script)
             except Exception as error:  # noqa: BLE001 - any exception is a finding
-                failures.append(Failure.of(name, error))
+                failures.append(ScheduleFailure.of(name, error))
     return failures

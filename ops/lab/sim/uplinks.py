@@ -17,7 +17,7 @@ Send = Callable[[str, bytes, bytes], bool]
 """A function that sends (server, route, payload) and returns False if the socket's queue is full."""
 
 
-class DealerUplink(PersistentConnections):
+class VirtualDealerUplink(PersistentConnections):
     """The uplink of the `async` pattern: one persistent connection per server."""
 
     def __init__(self, name: str, send: Send) -> None:
@@ -42,7 +42,7 @@ class DealerUplink(PersistentConnections):
         """Do nothing: the connection stays open after a reply."""
 
 
-class ReqUplink(PerRequestConnections[bytes]):
+class VirtualReqUplink(PerRequestConnections[bytes]):
     """The uplink of the `lbb` (load-balancing broker) pattern: one connection per transaction."""
 
     def __init__(self, name: str, send: Send) -> None:

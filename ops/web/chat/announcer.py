@@ -20,15 +20,15 @@ from nodes.chat.caller import RequestFailed, RpcClient, Sockets
 from nodes.chat.person import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
 from nodes.keys.public_keys import KeysError
-from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, Place
+from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole
 from ops.rooms.hours_words import hours_in_words
 from ops.rooms.stories import reason_in_words
 from ops.web.chat.program_rooms import rooms_named
 from ops.web.codes import web_directory
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
-from ops.web.texts import LANGUAGES, Texts, texts_of
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps
+from ops.web.texts import LANGUAGES, Translations, texts_of
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.log_view import LogEvent
 
@@ -51,10 +51,10 @@ LOOK_S: Final = 0.5
 AGAIN_S: Final = 2.0
 
 
-class Announcer:
+class RoomAnnouncer:
     """Background task that posts chat announcements for the log events that `follower` reads."""
 
-    def __init__(self, follower: Follower, plans: Plans, place: Place) -> None:
+    def __init__(self, follower: LogFollower, plans: RoomMaps, place: ChatLocation) -> None:
         self._follower, self._plans, self._place = follower, plans, place
         self._path: Path = web_directory(place.campus) / "announced"
         self._task: asyncio.Task[None]
@@ -161,7 +161,7 @@ class Announcer:
                     return
             await asyncio.sleep(AGAIN_S)
 
-    def _messages(self, event: LogEvent, say: Texts) -> Mapping[str, str]:
+    def _messages(self, event: LogEvent, say: Translations) -> Mapping[str, str]:
         """Return the announcement of an event for each affected group."""
         if event.type == "TermClosed":
             return {NOTICES: say("chat.told.TermClosed", term=event.body["term"])}
@@ -177,7 +177,7 @@ class Announcer:
         reason = reason_in_words(story.ended, say) if event.type == "Released" and story.ended else ""
         return {story.program: self._message(story.term, [line], reason, say)}
 
-    def _corrections(self, event: LogEvent, say: Texts) -> Mapping[str, str]:
+    def _corrections(self, event: LogEvent, say: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms a correction changed."""
         term, reason = event.body["term"], event.body["reason"]
         groups: defaultdict[str, defaultdict[tuple[str, str | None], list[str]]]
@@ -202,7 +202,7 @@ class Announcer:
             messages[program] = self._message(term, lines, reason, say)
         return messages
 
-    def _message(self, term: str, lines: Sequence[str], reason: str, say: Texts) -> str:
+    def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
         """Join `lines` into a message, with the reason if there is one and the term unless it is the current one."""
         before = [] if term == self._plans.usual else [say("chat.told.term", term=term)]
         return "\n".join([*before, *lines, *([say("chat.told.reason", reason=reason)] if reason else [])])

@@ -23,13 +23,13 @@ from nodes.chat.person import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, USER
 from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
-from ops.chat.founding import ANNOUNCER, NOTICES, Place
+from ops.chat.founding import ANNOUNCER, NOTICES, ChatLocation
 from ops.chat.notes import notes_of, take_note
-from ops.web.chat.announcer import Announcer
-from ops.web.chat.program_rooms import ProgramRooms, Shown
-from ops.web.chat.sendings import Sendings
+from ops.web.chat.announcer import RoomAnnouncer
+from ops.web.chat.program_rooms import ProgramRooms, ProgramSchedule
+from ops.web.chat.sendings import SendDeduplicator
 from ops.web.chat.stored import StoredMessages
-from ops.web.texts import Texts, clock, moment
+from ops.web.texts import Translations, clock, moment
 
 WAITING_MAX: Final = 1_000
 """Maximum number of frames queued for a slow browser. Beyond it, the page must reconnect."""
@@ -52,20 +52,26 @@ SEND: Final = "send"
 Frame: TypeAlias = Mapping[str, Any]
 
 
-class Shared(NamedTuple):
+class SharedChatState(NamedTuple):
     """Objects shared by all open chat pages."""
 
-    place: Place
+    place: ChatLocation
     rooms: ProgramRooms
-    announcer: Announcer
-    sendings: Sendings
+    announcer: RoomAnnouncer
+    sendings: SendDeduplicator
 
 
-class Conversation:
+class WebSocketSession:
     """Serve one chat page over its WebSocket."""
 
     def __init__(
-        self, websocket: WebSocket, who: Principal, shared: Shared, sockets: Sockets, stored: StoredMessages, say: Texts
+        self,
+        websocket: WebSocket,
+        who: Principal,
+        shared: SharedChatState,
+        sockets: Sockets,
+        stored: StoredMessages,
+        say: Translations,
     ) -> None:
         """Create the chat client for the role of `who`. Raises KeysError."""
         self._stored = stored
@@ -78,7 +84,7 @@ class Conversation:
         self._own_groups: Collection[str] = ()
         """The groups whose messages this user may read."""
 
-        self._rooms: Shown | None = None
+        self._rooms: ProgramSchedule | None = None
         self._person: User | Censor | Advertiser
         config = shared.place.config
         if who.kind == USER:

@@ -19,13 +19,13 @@ from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.web import hub, sessions
 from ops.web.chat import people_page
-from ops.web.chat.conversation import Conversation, Shared
+from ops.web.chat.conversation import SharedChatState, WebSocketSession
 from ops.web.chat.open_pages import OpenPages
-from ops.web.chat.people import SESSION_S, ChatPeople
+from ops.web.chat.people import SESSION_S, ChatUserSessions
 from ops.web.chat.people_page import page_path
 from ops.web.chat.stored import StoredMessages
 from ops.web.forms import form_of
-from ops.web.server import Entry, Part, page, texts_in
+from ops.web.server import NavigationEntry, WebApp, page, texts_in
 from ops.web.sessions import person_of
 
 PATH: Final = f"/{CHAT}/"
@@ -33,9 +33,9 @@ TRY_LATER: Final = 1013
 """WebSocket close code "Try Again Later", sent when too many pages are open."""
 
 
-def part(shared: Shared) -> Part:
+def part(shared: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
-    people, open_pages = ChatPeople(shared.place), OpenPages()
+    people, open_pages = ChatUserSessions(shared.place), OpenPages()
     sockets: Sockets
     stored: StoredMessages
 
@@ -79,13 +79,13 @@ def part(shared: Shared) -> Part:
             await sessions.turn_away(websocket, sessions.LOAD_ANEW if who is None else TRY_LATER)
             return
         try:
-            conversation = Conversation(websocket, who, shared, sockets, stored, texts_in(websocket))
+            conversation = WebSocketSession(websocket, who, shared, sockets, stored, texts_in(websocket))
             await conversation.run(lambda: signed_in(websocket) is not None)
         finally:
             open_pages.close(who)
 
     @asynccontextmanager
-    async def running(_pages: hub.Hub) -> AsyncIterator[None]:
+    async def running(_pages: hub.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, stored
         with open_sockets() as sockets:
             stored = StoredMessages(shared.place.config, sockets)
@@ -94,7 +94,7 @@ def part(shared: Shared) -> Part:
             await shared.announcer.stop()
             await stored.close()
 
-    return Part(
+    return WebApp(
         name=CHAT,
         folder=Path(__file__).parent,
         routes=[
@@ -104,7 +104,7 @@ def part(shared: Shared) -> Part:
             Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
             WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
-        navigation=[Entry(people_page.PATH, "chat.people.title")],
+        navigation=[NavigationEntry(people_page.PATH, "chat.people.title")],
         running=running,
         own_people=PATH,
     )

@@ -18,17 +18,17 @@ from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
 from nodes.keys.secret_keys import load_secret
-from ops.chat.founding import ANNOUNCER, Place
+from ops.chat.founding import ANNOUNCER, ChatLocation
 from ops.web.codes import new_code, take
-from ops.web.people import Person, signer_of
+from ops.web.people import SignedInUser, signer_of
 
 SESSION_S: Final = 30 * 24 * 3600
 
 
-class ChatPeople:
+class ChatUserSessions:
     """List a chat's participants and manage their sign-in codes and sessions."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: ChatLocation) -> None:
         """Load the cookie signing key. Raises OSError."""
         self._keys: Path = place.config.keys
         self._campus = place.campus
@@ -67,7 +67,7 @@ class ChatPeople:
         is_same = owner is not None and owner.name == name and self._is_allowed(owner, fingerprint)
         return owner if is_same else None
 
-    def of_university(self, person: Person | None) -> Sequence[Principal]:
+    def of_university(self, person: SignedInUser | None) -> Sequence[Principal]:
         """Return the chat principals of a person authenticated by the university's proxy.
 
         These are the principals listed in the configuration, or else the user with the same name.

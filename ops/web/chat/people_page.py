@@ -14,7 +14,7 @@ from starlette.routing import BaseRoute, Route
 
 from es.names import plain
 from nodes.keys.principals import Principal
-from ops.web.chat.people import ChatPeople
+from ops.web.chat.people import ChatUserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.acts import operator_of
 from ops.web.rooms.exports import file_of
@@ -30,7 +30,7 @@ def page_path(name: str) -> str:
     return f"/chat/{quote(name, safe='')}/"
 
 
-def routes(people: ChatPeople) -> Sequence[BaseRoute]:
+def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     """Return the routes of `/mensajes`."""
 
     def search(typed: str) -> Sequence[Principal]:

@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 from ops.rooms.hours_words import times_in_words, weeks_in_words
 from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
-from ops.web.texts import Texts
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps
+from ops.web.texts import Translations
 from projections.rooms.catalog import Room
 from projections.rooms.hours import DAYS, SLOT_MINUTES
 from projections.rooms.names import in_order
@@ -27,7 +27,7 @@ AT_ONCE: Final = 6
 """Number of lines, including day headings, that are shown without expanding. This many fit on a phone."""
 
 
-class Line(NamedTuple):
+class ScheduleLine(NamedTuple):
     """One schedule line: times, rooms and section (`group`). `times` and `group` may be empty."""
 
     times: str
@@ -35,34 +35,34 @@ class Line(NamedTuple):
     group: str
 
 
-class Day(NamedTuple):
+class ScheduleDay(NamedTuple):
     """A day's heading, such as *Today*, and its schedule lines."""
 
     name: str
-    lines: Sequence[Line]
+    lines: Sequence[ScheduleLine]
 
 
-class Shown(NamedTuple):
+class ProgramSchedule(NamedTuple):
     """A program's schedule for display: `now` has the ongoing and next classes, `later` the collapsed remainder."""
 
     term: str
-    now: Sequence[Day]
-    later: Sequence[Day]
+    now: Sequence[ScheduleDay]
+    later: Sequence[ScheduleDay]
 
 
 class ProgramRooms:
     """Cache every program's schedule, computed from the read model of `follower` without querying a server."""
 
-    def __init__(self, follower: Follower, plans: Plans, programs: Iterable[str]) -> None:
+    def __init__(self, follower: LogFollower, plans: RoomMaps, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
         self._history, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
         self._meetings: Mapping[str, Sequence[Meeting]] = {}
         self._read_seq = -1
         self._read_again_s = 0.0
         self._now = date.min, 0
-        self._cache: dict[tuple[str, str], Shown | None] = {}
+        self._cache: dict[tuple[str, str], ProgramSchedule | None] = {}
 
-    def of(self, group: str, say: Texts) -> Shown | None:
+    def of(self, group: str, say: Translations) -> ProgramSchedule | None:
         """Return the localized schedule of the program that `group` is named after, or None if it is not a program.
 
         The same object is returned until the schedule may have changed.
@@ -77,10 +77,12 @@ class ProgramRooms:
         """Return whether a group is named after a program."""
         return group in self._configured or group in self._history.programs.values()
 
-    def _build(self, group: str, say: Texts) -> Shown | None:
+    def _build(self, group: str, say: Translations) -> ProgramSchedule | None:
         if not self.is_program(group):
             return None
-        return Shown(self._plans.usual, *_split_days(_from_now(self._meetings.get(group, ()), *self._now, say)))
+        return ProgramSchedule(
+            self._plans.usual, *_split_days(_from_now(self._meetings.get(group, ()), *self._now, say))
+        )
 
     def _refresh(self) -> None:
         moment = local(time.time_ns() // 1_000)
@@ -103,7 +105,7 @@ class ProgramRooms:
         self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
 
 
-def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Texts) -> Iterator[Day]:
+def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Translations) -> Iterator[ScheduleDay]:
     """Yield the days of the week that starts at `minute` today.
 
     Rooms held all week follow the rest of today. Classes that have already ended today come last, as next week's.
@@ -114,10 +116,10 @@ def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Texts)
         by_day[len(DAYS) if ahead == 0 and meeting.end <= minute else ahead].append(meeting)
     for ahead in (0, None, *range(1, len(DAYS) + 1)):
         if ahead in by_day:
-            yield Day(_heading(today, ahead, say), _lines(by_day[ahead], say))
+            yield ScheduleDay(_heading(today, ahead, say), _lines(by_day[ahead], say))
 
 
-def _heading(today: date, ahead: int | None, say: Texts) -> str:
+def _heading(today: date, ahead: int | None, say: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if ahead is None:
         return say("chat.rooms.all_week")
@@ -126,20 +128,20 @@ def _heading(today: date, ahead: int | None, say: Texts) -> str:
     return day.capitalize() if ahead else say("chat.rooms.today", day=day)
 
 
-def _split_days(days: Iterable[Day]) -> tuple[Sequence[Day], Sequence[Day]]:
+def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
     """Split the days into the first AT_ONCE lines and the rest."""
     first, others, left = [], [], AT_ONCE
     for name, lines in days:
         count = max(0, left - 1)
         if count:
-            first.append(Day(name, lines[:count]))
+            first.append(ScheduleDay(name, lines[:count]))
         if lines[count:]:
-            others.append(Day(name, lines[count:]))
+            others.append(ScheduleDay(name, lines[count:]))
         left -= 1 + len(lines)
     return first, others
 
 
-def _lines(meetings: Iterable[Meeting], say: Texts) -> Sequence[Line]:
+def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
     """Return one line per meeting time and section, listing all its rooms."""
 
     def when(meeting: Meeting) -> tuple[int, int, str, int]:
@@ -152,7 +154,7 @@ def _lines(meetings: Iterable[Meeting], say: Texts) -> Sequence[Line]:
         if weeks:
             times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
         rooms = rooms_named([meeting.room for meeting in members])
-        lines.append(Line(times, rooms, group and say("chat.rooms.group", group=group)))
+        lines.append(ScheduleLine(times, rooms, group and say("chat.rooms.group", group=group)))
     return lines
 
 

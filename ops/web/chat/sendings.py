@@ -18,7 +18,7 @@ Name: TypeAlias = tuple[str, str]
 """Idempotency key: the sender's principal and the page's id for the message."""
 
 
-class Sendings:
+class SendDeduplicator:
     """Remember the recent send attempts of all pages."""
 
     def __init__(self) -> None:

@@ -16,9 +16,9 @@ from nodes.rooms.wire.schema import CorrectRequest, ProgramRequest, RegistrarAns
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.rooms.ask_faculty import ask_faculty
-from ops.web.people import Person
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Cell
+from ops.web.people import SignedInUser
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomCell
 from projections.rooms.campus import CLOSED, FREE, SHARED, TAKEN
 from projections.rooms.chronicle import CONFIRMED
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve
@@ -40,18 +40,18 @@ TOO_MANY: Final = "TOO_MANY"
 Found = TypeVar("Found")
 
 
-def operator_of(person: Person | None) -> Principal | None:
+def operator_of(person: SignedInUser | None) -> Principal | None:
     """Return the operator principal that the user may act as, or None."""
     return next((principal for principal in (person.speaks_as if person else ()) if principal.kind == "operator"), None)
 
 
-def corrections_of(person: Person | None, cell: Cell) -> Sequence[str]:
+def corrections_of(person: SignedInUser | None, cell: RoomCell) -> Sequence[str]:
     """Return the kinds of correction that the user may apply to a room."""
     possible = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
     return () if operator_of(person) is None else possible.get(cell.state, ())
 
 
-def speaker_for(person: Person | None, story: RequestLifecycle) -> Principal | None:
+def speaker_for(person: SignedInUser | None, story: RequestLifecycle) -> Principal | None:
     """Return the principal as which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(story.faculty_id)
     if story.result != CONFIRMED or person is None:
@@ -59,19 +59,19 @@ def speaker_for(person: Person | None, story: RequestLifecycle) -> Principal | N
     return operator_of(person) or (faculty if person.may_be(faculty) else None)
 
 
-def may_change(person: Person | None, story: RequestLifecycle) -> bool:
+def may_change(person: SignedInUser | None, story: RequestLifecycle) -> bool:
     """Return whether the user may change the meeting times of a request."""
     may_ask = person is not None and person.may_be(principals.program(story.faculty_id))
     return may_ask and bool(story.fit and story.fit.hours) and speaker_for(person, story) is not None
 
 
-class Acts:
+class CommandSender:
     """Send commands to the cluster without blocking the event loop.
 
     Each command has its own thread and socket. All share one ZeroMQ context, which is created on first use.
     """
 
-    def __init__(self, config: ClusterConfig, follower: Follower) -> None:
+    def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
         self._config = config
         self._follower = follower
         self._context: Context | None = None

@@ -22,11 +22,11 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.ask_faculty import lacks_hours
 from ops.rooms.hours_words import hours_in_words
 from ops.web.forms import form_of
-from ops.web.people import People
+from ops.web.people import UserSessions
 from ops.web.rooms import request_pages
-from ops.web.rooms.acts import Acts
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plan, Plans, summary
+from ops.web.rooms.acts import CommandSender
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMap, RoomMaps, summary
 from ops.web.rooms.refusals import in_words
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
@@ -57,7 +57,7 @@ VALUE_CHARS_MAX: Final = 500
 """The maximum length of a form value; longer input is truncated."""
 
 
-def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) -> Sequence[BaseRoute]:
+def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMaps, acts: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     async def form(request: Request) -> Response:
@@ -102,7 +102,7 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
             composed(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0),
             values["periodo"] or None, values["id"], bool(values["menos"]), _fit(values, when.hours),
         )  # fmt: skip
-        people: People = request.state.people
+        people: UserSessions = request.state.people
         note = partial(people.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         res = await acts.ask(faculty_id, asked, note)
         if res is None or res.status == UNKNOWN:
@@ -139,7 +139,7 @@ def routes(config: ClusterConfig, follower: Follower, plans: Plans, acts: Acts) 
             values["periodo"] or plans.usual, int(values["salones"] or 0), int(values["laboratorios"] or 0),
             bool(values["menos"]), _fit(values, when.hours), hold_ms=HOLD_MS_MAX,
         )  # fmt: skip
-        people: People = request.state.people
+        people: UserSessions = request.state.people
         note = partial(people.note, person, "had rooms held", faculty=faculty_id, transaction=values["id"])
         answer = await acts.decide(faculty_id, reserve, note)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
@@ -213,13 +213,13 @@ def _is_count(text: str, most: int) -> bool:
     return not text or (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= most)
 
 
-def _labels(plan: Plan) -> Sequence[str]:
+def _labels(plan: RoomMap) -> Sequence[str]:
     """Return the labels that a request can use, including building names."""
     return sorted({label for cell in plan.cells for label in (cell.room.building, *cell.room.labels)})
 
 
 async def _wait_for_number(
-    follower: Follower, faculty_id: int, transaction_id: str, *, held: bool = False
+    follower: LogFollower, faculty_id: int, transaction_id: str, *, held: bool = False
 ) -> int | None:
     """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.
 

@@ -16,18 +16,28 @@ from ops.rooms.hours_words import duration_in_words, hours_in_words, unbroken
 from ops.rooms.reasons import in_words
 from ops.web.rooms.acts import corrections_of, operator_of
 from ops.web.rooms.exports import EXPORTS, file_of
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Building, Cell, Plan, Plans, Search, address_of, asked_plan, drawn, summary
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import (
+    MapBuilding,
+    RoomCell,
+    RoomFilter,
+    RoomMap,
+    RoomMaps,
+    address_of,
+    asked_plan,
+    drawn,
+    summary,
+)
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.hours import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
 from projections.rooms.reasons import reason_of
 from projections.rooms.requests import RequestLifecycle
 
 
-class Detail(NamedTuple):
+class RoomDetail(NamedTuple):
     """The detail panel of the selected room.
 
     - `story`: the request that has the room
@@ -37,7 +47,7 @@ class Detail(NamedTuple):
     - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
     """
 
-    cell: Cell
+    cell: RoomCell
     story: RequestLifecycle | None
     reason: str | None
     history: Sequence[tuple[RequestLifecycle, bool]]
@@ -51,7 +61,7 @@ class Detail(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
@@ -89,20 +99,20 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     ]  # fmt: skip
 
 
-def _matching_rooms(plan: Plan, buildings: Sequence[Building]) -> Plan:
+def _matching_rooms(plan: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:
     """Restrict the room map to the rooms that match the search's text and capacity."""
     return plan._replace(cells=[cell for building in buildings for cell in building.fitting])
 
 
-def _search(request: Request) -> Search:
+def _search(request: Request) -> RoomFilter:
     params = request.query_params
     least = params.get("puestos", "")
     seats = int(least) if least.isascii() and least.isdecimal() and len(least) < 6 else 0
-    return Search(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
+    return RoomFilter(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
 
 
 def _table(
-    plan: Plan, holders: Mapping[str, Sequence[RequestLifecycle]], say: Texts, search: Search
+    plan: RoomMap, holders: Mapping[str, Sequence[RequestLifecycle]], say: Translations, search: RoomFilter
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
     """Return the header and rows of the table of matching rooms, with one row per room and occupant."""
     kinds, states = say.table("rooms.kinds"), say.table("rooms.states")
@@ -122,17 +132,17 @@ def _table(
     return [say(key) for key in heads], rows
 
 
-def _search_query(plan: Plan, plans: Plans, search: Search) -> str:
+def _search_query(plan: RoomMap, plans: RoomMaps, search: RoomFilter) -> str:
     """Return a query string that selects the map's term and repeats the search."""
     params = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
     return address_of(plan, plans) + urlencode({name: value for name, value in params.items() if value})
 
 
-def _room_in(plan: Plan, name: str) -> Cell | None:
+def _room_in(plan: RoomMap, name: str) -> RoomCell | None:
     return next((cell for cell in plan.cells if plain(cell.room.id) == plain(name)), None)
 
 
-def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Detail:
+def _detail(request: Request, follower: LogFollower, plan: RoomMap, name: str) -> RoomDetail:
     cell, say = _room_in(plan, name), texts_in(request)
     if cell is None:
         raise HTTPException(404, say("rooms.no_room", room=name))
@@ -144,7 +154,7 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
     former = [
         (follower.requests.story(tenure.request), tenure.mobile) for tenure in tenures if tenure.request not in now
     ]
-    return Detail(
+    return RoomDetail(
         cell, story, reason, [(earlier, mobile) for earlier, mobile in former if earlier is not None],
         [(other, unbroken(hours_in_words(other.hours, say))) for other in sharing
          if not days or any(start // SLOTS_A_DAY in days for start, _ in meetings(other.hours))],
@@ -152,7 +162,7 @@ def _detail(request: Request, follower: Follower, plan: Plan, name: str) -> Deta
     )  # fmt: skip
 
 
-def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[RequestLifecycle], int]:
+def _sharing(follower: LogFollower, plan: RoomMap, cell: RoomCell) -> tuple[Sequence[RequestLifecycle], int]:
     """Return the requests that have a room by the hour, in weekly order, and the minutes per week that they occupy."""
     tenants = follower.campus.tenants(plan.term).get(cell.room.id, ()) if plan.has_begun else ()
     by_hour = [tenant for tenant in tenants if tenant.hours]
@@ -160,7 +170,7 @@ def _sharing(follower: Follower, plan: Plan, cell: Cell) -> tuple[Sequence[Reque
     return stories, SLOT_MINUTES * len({slot for tenant in by_hour for slot in slots(tenant.hours)})
 
 
-def _allocation_reason(follower: Follower, story: RequestLifecycle, cell: Cell, say: Texts) -> str:
+def _allocation_reason(follower: LogFollower, story: RequestLifecycle, cell: RoomCell, say: Translations) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     for correction in reversed(story.corrections):
         if correction.to == cell.room.id:
@@ -168,7 +178,7 @@ def _allocation_reason(follower: Follower, story: RequestLifecycle, cell: Cell, 
     return in_words(reason_of(follower.chronicle, story.number), say.language)
 
 
-def _closure_reason(follower: Follower, plan: Plan, cell: Cell) -> str | None:
+def _closure_reason(follower: LogFollower, plan: RoomMap, cell: RoomCell) -> str | None:
     closing = follower.campus.closing(plan.term, cell.room.id) if plan.has_begun else None
     note = None if closing is None else follower.chronicle.note(closing)
     return None if note is None else dict(note.body).get("reason")

@@ -17,9 +17,9 @@ from es.log.snapshot import SnapshotUnusable, restore
 from es.machine import UnknownEvent
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.log.child import Child, ChildEnded
-from ops.log.news import News, news_of
-from ops.terminal.exits import Stopped
+from ops.log.child import SubprocessIterator, SubprocessKilled
+from ops.log.news import LogUpdate, news_of
+from ops.terminal.exits import CommandExit
 from projections.rooms.campus import RoomStatusQuery
 from projections.rooms.chronicle import RequestHistory
 from projections.rooms.log_view import EventLogQuery
@@ -36,7 +36,7 @@ RETRY_S: Final = 5.0
 """The delay before reopening an unreadable log, which may have been repaired in the meantime."""
 
 
-class Freshness(NamedTuple):
+class FollowerStatus(NamedTuple):
     """How up to date the read model is.
 
     - `is_live`: whether a log was read to its end within the last FRESH_S
@@ -54,7 +54,7 @@ class Freshness(NamedTuple):
     troubles: Mapping[str, str]
 
 
-class Change(NamedTuple):
+class HistoryUpdate(NamedTuple):
     """The terms and request numbers affected by newly applied events, up to event `seq`."""
 
     seq: int
@@ -74,7 +74,7 @@ def _newest_snapshot(config: ClusterConfig) -> RequestHistory:
     return newest
 
 
-class Follower:
+class LogFollower:
     """Follow the local logs between `start` and `stop`, updating the read model in the caller's event loop.
 
     Each log is read by its own child process and relayed by its own thread, so a damaged log cannot block the others. A
@@ -89,10 +89,10 @@ class Follower:
         self.campus = RoomStatusQuery(self.chronicle)
         self.requests = RequestQuery(self.chronicle)
         self.log = EventLogQuery(self.chronicle)
-        self._on_change: Callable[[Change], None]
+        self._on_change: Callable[[HistoryUpdate], None]
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []
-        self._children: dict[str, Child[News]] = {}
+        self._children: dict[str, SubprocessIterator[LogUpdate]] = {}
         self._ends: dict[str, int] = {}
         self._diverged_at: dict[str, int] = {}
         self._errors: dict[str, str] = {}
@@ -101,7 +101,7 @@ class Follower:
         self._unknown_event_error: str | None = None
         """The error for an event that this version cannot read. Later events are not applied."""
 
-    async def start(self, on_change: Callable[[Change], None]) -> None:
+    async def start(self, on_change: Callable[[HistoryUpdate], None]) -> None:
         """Start following in the background. `on_change` is called in this event loop after each group of events."""
         self._on_change = on_change
         loop = asyncio.get_running_loop()
@@ -130,9 +130,9 @@ class Follower:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
         return self.chronicle.hash_of(seq).hex() if 1 <= seq <= self.chronicle.seq else None
 
-    def freshness(self) -> Freshness:
+    def freshness(self) -> FollowerStatus:
         """Return how up to date the read model is."""
-        return Freshness(
+        return FollowerStatus(
             is_live=time.monotonic() - self._live_s < FRESH_S,
             since_us=self._live_us,
             seq=self.chronicle.seq,
@@ -152,12 +152,14 @@ class Follower:
 
     def _relay(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
         """Relay updates from a log's child process until it ends. Return the error message, or "" if stopping."""
-        with closing(Child(server.data, partial(news_of, server.data, self._begins_after), afresh=True)) as child:
+        with closing(
+            SubprocessIterator(server.data, partial(news_of, server.data, self._begins_after), afresh=True)
+        ) as child:
             self._children[server.name] = child
             try:
                 while not self._is_stopping.is_set():
                     asyncio.run_coroutine_threadsafe(self._on_update(server.name, next(child)), loop).result()
-            except (ChildEnded, EsError, OSError, Stopped) as error:
+            except (SubprocessKilled, EsError, OSError, CommandExit) as error:
                 return str(error)
         return ""
 
@@ -168,7 +170,7 @@ class Follower:
         self._ends.pop(name, None)
         self._diverged_at.pop(name, None)
 
-    async def _on_update(self, name: str, news: News) -> None:
+    async def _on_update(self, name: str, news: LogUpdate) -> None:
         known_seq = self.chronicle.seq
         if self._unknown_event_error is None and name not in self._diverged_at:
             try:
@@ -201,11 +203,11 @@ class Follower:
             self._diverged_at[name] = stamp.first_seq
             return
 
-    def _change_after(self, seq: int) -> Change:
+    def _change_after(self, seq: int) -> HistoryUpdate:
         history = self.chronicle
         rows = history.rows_after(seq)
         terms = {history.wish_of(row).term for row in rows}
         terms |= {
             term.name for term in history.terms.values() if term.opened_seq > seq or (term.closed_seq or 0) > seq
         }  # fmt: skip
-        return Change(history.seq, terms, {history.decided[row] for row in rows})
+        return HistoryUpdate(history.seq, terms, {history.decided[row] for row in rows})

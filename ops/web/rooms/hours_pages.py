@@ -16,9 +16,9 @@ from ops.rooms.hours_words import hours_in_words
 from ops.web.forms import form_of
 from ops.web.rooms import wish_pages
 from ops.web.rooms.acts import may_change
-from ops.web.rooms.follower import Follower
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.list_words import told
-from ops.web.rooms.listed import Listed, trials_of
+from ops.web.rooms.listed import ImportJob, trials_of
 from ops.web.rooms.request_pages import PATH
 from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in
@@ -27,7 +27,7 @@ from projections.rooms.commands import ACCEPTED
 from projections.rooms.requests import RequestLifecycle
 
 
-def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) -> list[BaseRoute]:
+def routes(config: ClusterConfig, follower: LogFollower, uploads: Uploads[ImportJob]) -> list[BaseRoute]:
     """Return the routes of the form for changing meeting times."""
 
     def asked_story(request: Request) -> RequestLifecycle:
@@ -67,7 +67,7 @@ def routes(config: ClusterConfig, follower: Follower, uploads: Uploads[Listed]) 
         )
         if not trials or trials[0].result.status != ACCEPTED or not trials[0].former:
             return shown(request, story, typed, say("sections.nothing", count=fit.seats))
-        listed = Listed(story.program, story.term, found, trials, replaces=True, changed=story.transaction_id)
+        listed = ImportJob(story.program, story.term, found, trials, replaces=True, changed=story.transaction_id)
         return RedirectResponse(f"{wish_pages.PATH}/{uploads.keep(listed)}", 303)
 
     path = PATH + "/{number:int}/horas"

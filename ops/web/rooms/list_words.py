@@ -11,24 +11,24 @@ from nodes.rooms.lists.columns import PASSED, Column
 from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.room_ranges import TO, shortened
-from ops.rooms.send_wishes import Sending, rooms_now
-from ops.web.texts import Texts
+from ops.rooms.send_wishes import BulkSubmission, rooms_now
+from ops.web.texts import Translations
 from projections.rooms.commands import Result
 
 SHOWN_LINES: Final = 5
 
 
-def told(remarks: Iterable[Diagnostic], say: Texts) -> Sequence[str]:
+def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
     """Return a translated message for each note or error."""
     return [_translate(remark, say) for remark in remarks]
 
 
-def refused(invalid: InvalidImportFile, say: Texts) -> str:
+def refused(invalid: InvalidImportFile, say: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
     return _translate(invalid.remark, say)
 
 
-def held(columns: Iterable[Column], say: Texts) -> Sequence[tuple[str, str]]:
+def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
     """Return the title of each imported column and the translated name of the field that it holds."""
     known = say.table("lists.holds")
     return [
@@ -43,7 +43,7 @@ def sheets_in(form: FormData) -> Sequence[str]:
     return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
 
 
-def why_halted(sending: Sending, say: Texts) -> Sequence[str]:
+def why_halted(sending: BulkSubmission, say: Translations) -> Sequence[str]:
     """Return the translated reasons why an import paused before sending its remaining requests."""
     if sending.takes_whole_week:
         return [say("wishes.whole_week")]
@@ -53,11 +53,11 @@ def why_halted(sending: Sending, say: Texts) -> Sequence[str]:
     ] or [say("wishes.silent")]
 
 
-def _rooms(result: Result | Res, say: Texts) -> str:
+def _rooms(result: Result | Res, say: Translations) -> str:
     return shortened(rooms_now(result), TO) or say("wishes.nothing")
 
 
-def _translate(remark: Diagnostic, say: Texts) -> str:
+def _translate(remark: Diagnostic, say: Translations) -> str:
     known = say.table("lists.holds")
     a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
     sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)

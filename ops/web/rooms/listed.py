@@ -14,15 +14,15 @@ from nodes.rooms.catalog_file import rooms_of
 from nodes.rooms.lists.former import ImportedRequest
 from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.lists.wishes import RequestImport
-from ops.log.child import Child, ChildEnded
+from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.reader import furthest, logs_here, place_of, read_committed
-from ops.rooms.send_wishes import Sending, rehearsed
-from ops.terminal.exits import Stopped
-from ops.web.people import Person
+from ops.rooms.send_wishes import BulkSubmission, rehearsed
+from ops.terminal.exits import CommandExit
+from ops.web.people import SignedInUser
 
 
 @dataclass(slots=True)
-class Listed:
+class ImportJob:
     """An uploaded file of requests and the progress of its import.
 
     - `trials`: the dry-run result of each request; None if no local log is readable
@@ -36,7 +36,7 @@ class Listed:
     term: str
     found: RequestImport
     trials: Sequence[PreviewRow] | None
-    sending: Sending | None = None
+    sending: BulkSubmission | None = None
     trouble: str | None = None
     replaces: bool | None = None
     changed: str | None = None
@@ -47,7 +47,7 @@ class Listed:
         return self.found.wishes if self.trials is None else [trial.wish for trial in self.trials]
 
 
-def own_faculties(config: ClusterConfig, person: Person | None) -> dict[int, str]:
+def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:
     """Return the names, by id, of the faculties for which the user may request rooms."""
     return {
         faculty.id: faculty.name for faculty in config.faculties
@@ -66,12 +66,12 @@ def trials_of(
     """Dry-run the requests against the current state in a child process. Return None if no local log is readable."""
     try:
         rehearse = partial(_dry_run, config, wishes, term, replaces, changed)
-        child = Child(place_of(logs_here(config)), rehearse, afresh=True)
-    except Stopped:
+        child = SubprocessIterator(place_of(logs_here(config)), rehearse, afresh=True)
+    except CommandExit:
         return None
     try:
         return next(child)
-    except (ChildEnded, EsError, OSError, Stopped):
+    except (SubprocessKilled, EsError, OSError, CommandExit):
         return None
     finally:
         child.close()

@@ -17,12 +17,12 @@ from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
 from ops.web.rooms.exports import file_of
-from ops.web.rooms.follower import Follower
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.log_words import KINDS, what, who
-from ops.web.rooms.plan import Building, Plans, drawn
-from ops.web.rooms.proofs import Proofs
+from ops.web.rooms.plan import MapBuilding, RoomMaps, drawn
+from ops.web.rooms.proofs import LogVerifier
 from ops.web.server import page, texts_in
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.log_view import LogEvent
 
 PATH: Final = "/registro"
@@ -35,7 +35,7 @@ MOVES_HEADS: Final = (
 )  # fmt: skip
 
 
-class Told(NamedTuple):
+class DescribedEvent(NamedTuple):
     """An event with its translated description and actor."""
 
     event: LogEvent
@@ -43,7 +43,7 @@ class Told(NamedTuple):
     who: str
 
 
-class Moment(NamedTuple):
+class RoomsAtEvent(NamedTuple):
     """The room map as of an event. `term` is None if no term had been opened yet.
 
     - `changed`: the ids of the rooms that the event changed
@@ -51,16 +51,16 @@ class Moment(NamedTuple):
     - `has_moves`: whether the event is a correction that moved or released rooms
     """
 
-    told: Told
+    told: DescribedEvent
     hash: str | None
     term: str | None
-    buildings: Sequence[Building]
+    buildings: Sequence[MapBuilding]
     changed: Collection[str]
     changes: Sequence[str]
     has_moves: bool = False
 
 
-def routes(follower: Follower, plans: Plans, proofs: Proofs) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMaps, proofs: LogVerifier) -> Sequence[BaseRoute]:
     """Return the routes of the log page."""
 
     async def log(request: Request) -> Response:
@@ -105,7 +105,7 @@ def _number(text: str) -> int | None:
     return int(text) if text.isdecimal() and len(text) < 16 else None
 
 
-def _event_number(text: str, last: int, say: Texts) -> int:
+def _event_number(text: str, last: int, say: Translations) -> int:
     seq = _number(text.strip())
     if seq is None or not min(1, last) <= seq <= last:
         raise HTTPException(404, say("log.no_event", event=text[:40], last=last))
@@ -118,21 +118,21 @@ def _address(params: Mapping[str, str]) -> str:
     return f"{PATH}?{urlencode(filters)}&" if filters else f"{PATH}?"
 
 
-def _describe(event: LogEvent, follower: Follower, say: Texts) -> Told:
-    return Told(event, what(event, follower, say), who(event.actor, follower, say))
+def _describe(event: LogEvent, follower: LogFollower, say: Translations) -> DescribedEvent:
+    return DescribedEvent(event, what(event, follower, say), who(event.actor, follower, say))
 
 
-def _verify_command(proofs: Proofs) -> str | None:
+def _verify_command(proofs: LogVerifier) -> str | None:
     worst = proofs.worst()
     return None if worst is None else pasteable_command("log verify", (worst.log,))
 
 
-async def _map_at_event(seq: int, follower: Follower, plans: Plans, say: Texts) -> Moment:
+async def _map_at_event(seq: int, follower: LogFollower, plans: RoomMaps, say: Translations) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
     described, digest, term = _describe(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
     if term is None:
-        return Moment(described, digest, None, (), (), ())
+        return RoomsAtEvent(described, digest, None, (), (), ())
     before = {cell.room.id: cell.state for cell in follower.campus.rooms(term, seq - 1)}
     plan = plans.plan(term, seq)
     changes = Counter(
@@ -150,10 +150,10 @@ async def _map_at_event(seq: int, follower: Follower, plans: Plans, say: Texts) 
     if story is not None and story.hours and event.type != DENIED:
         changed |= set(story.rooms)
         sentences = [say("log.by_hour", rooms=shortened(story.rooms, TO))]
-    return Moment(described, digest, term, drawn(plan, say), changed, sentences, bool(moves))
+    return RoomsAtEvent(described, digest, term, drawn(plan, say), changed, sentences, bool(moves))
 
 
-def _term_of(event: LogEvent, follower: Follower) -> str | None:
+def _term_of(event: LogEvent, follower: LogFollower) -> str | None:
     """Return the term that an event belongs to, falling back to the last term opened before it."""
     story = None if event.request is None else follower.requests.story(event.request)
     if story is not None:

@@ -6,8 +6,8 @@ from typing import Final
 
 from ops.rooms.hours_words import hours_in_words
 from ops.rooms.reasons import rooms_in_words
-from ops.web.rooms.follower import Follower
-from ops.web.texts import Texts
+from ops.web.rooms.follower import LogFollower
+from ops.web.texts import Translations
 from projections.rooms.log_view import LogEvent
 
 KINDS: Final = {
@@ -22,7 +22,7 @@ KINDS: Final = {
 """The event types that each filter of the log page selects."""
 
 
-def what(event: LogEvent, follower: Follower, say: Texts) -> str:
+def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     story = None if event.request is None else follower.requests.story(event.request)
     if story is not None:
@@ -43,7 +43,7 @@ def what(event: LogEvent, follower: Follower, say: Texts) -> str:
     return say("log.other", type=event.type)
 
 
-def who(actor: str, follower: Follower, say: Texts) -> str:
+def who(actor: str, follower: LogFollower, say: Translations) -> str:
     """Return the display name of an event's actor: a faculty, an operator or the cluster."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":

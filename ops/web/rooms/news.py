@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from ops.web.hub import Hub
-from ops.web.rooms.follower import Change
-from ops.web.rooms.plan import Plans
+from ops.web.hub import LiveUpdateHub
+from ops.web.rooms.follower import HistoryUpdate
+from ops.web.rooms.plan import RoomMaps
 
 
-def publish(hub: Hub, plans: Plans, change: Change) -> None:
+def publish(hub: LiveUpdateHub, plans: RoomMaps, change: HistoryUpdate) -> None:
     """Publish the live updates for a change of the read model.
 
     `campus/TERM` carries the state of all rooms, and is sent only for terms that a page has requested. `request/NUMBER`

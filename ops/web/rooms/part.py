@@ -23,31 +23,31 @@ from ops.web.rooms import (
     week_pages,
     wish_pages,
 )
-from ops.web.rooms.acts import Acts
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.listed import Listed
+from ops.web.rooms.acts import CommandSender
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.listed import ImportJob
 from ops.web.rooms.news import publish
-from ops.web.rooms.plan import Plans
-from ops.web.rooms.proofs import Proofs
-from ops.web.rooms.pulse import Pulse
+from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.proofs import LogVerifier
+from ops.web.rooms.pulse import ClusterStatusCache
 from ops.web.rooms.uploads import Uploads
-from ops.web.server import Entry, Part
+from ops.web.server import NavigationEntry, WebApp
 
 
-def part(config: ClusterConfig, directory: Path, follower: Follower) -> Part:
+def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the rooms pages for the cluster in `directory`. The follower runs for as long as they are served."""
-    plans, proofs, acts = Plans(follower, config), Proofs(config), Acts(config, follower)
-    uploads: Uploads[Listed] = Uploads()
+    plans, proofs, acts = RoomMaps(follower, config), LogVerifier(config), CommandSender(config, follower)
+    uploads: Uploads[ImportJob] = Uploads()
 
     @asynccontextmanager
-    async def running(pages: hub.Hub) -> AsyncIterator[None]:
+    async def running(pages: hub.LiveUpdateHub) -> AsyncIterator[None]:
         await follower.start(lambda change: publish(pages, plans, change))
         proofs.start(lambda: pages.publish({"about": "proof/"}))
         yield
         await proofs.stop()
         await follower.stop()
 
-    return Part(
+    return WebApp(
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
@@ -63,15 +63,15 @@ def part(config: ClusterConfig, directory: Path, follower: Follower) -> Part:
             *release_pages.routes(follower, acts),
             *term_pages.routes(follower, plans, acts, {faculty.id: faculty.name for faculty in config.faculties}),
             *log_pages.routes(follower, plans, proofs),
-            *system_pages.routes(follower, Pulse(config)),
+            *system_pages.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
-            Entry("/aulas", "rooms.title"),
-            Entry("/solicitudes", "request.title"),
-            Entry("/pedir", "ask.send"),
-            Entry("/periodos", "terms.title"),
-            Entry("/registro", "log.title"),
-            Entry("/sistema", "system.title"),
+            NavigationEntry("/aulas", "rooms.title"),
+            NavigationEntry("/solicitudes", "request.title"),
+            NavigationEntry("/pedir", "ask.send"),
+            NavigationEntry("/periodos", "terms.title"),
+            NavigationEntry("/registro", "log.title"),
+            NavigationEntry("/sistema", "system.title"),
         ],
         running=running,
         freshness=lambda: _freshness(follower),
@@ -80,7 +80,7 @@ def part(config: ClusterConfig, directory: Path, follower: Follower) -> Part:
     )
 
 
-def _freshness(follower: Follower) -> hub.Freshness:
+def _freshness(follower: LogFollower) -> hub.Freshness:
     """Convert the follower's status to the staleness indicator that all pages show."""
     known = follower.freshness()
     warnings = () if known.differ_at_seq is None else ("follower.differ",)

@@ -18,10 +18,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
 from ops.rooms.hours_words import hours_in_words
 from ops.rooms.reasons import rooms_in_words
-from ops.web.rooms.follower import Follower
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import texts_in
-from ops.web.texts import LANGUAGES, Texts, texts_of
+from ops.web.texts import LANGUAGES, Translations, texts_of
 from projections.rooms.campus import FREE, HELD, SHARED, TAKEN, RoomState
 from projections.rooms.catalog import CLASSROOM, LAB, Room
 from projections.rooms.hours import Hours, do_meet, weeks_in
@@ -36,20 +36,20 @@ THEN = "then"
 _LOOK: Final = tuple(map(RoomState._fields.index, ("state", "request", "mobile")))
 
 
-class Owner(NamedTuple):
+class RoomOwner(NamedTuple):
     """The program and faculty that occupy a room."""
 
     program: str
     faculty: str
 
 
-class Cell(NamedTuple):
+class RoomCell(NamedTuple):
     """One room on the map."""
 
     room: Room
     state: str
     is_mobile: bool
-    owner: Owner | None
+    owner: RoomOwner | None
     request: int | None
 
     @property
@@ -65,7 +65,7 @@ class Cell(NamedTuple):
         return " ".join(("room", self.room.kind, self.state, *((MOBILE,) if self.is_mobile else ())))
 
 
-class Plan(NamedTuple):
+class RoomMap(NamedTuple):
     """The room map of a term.
 
     - `has_begun`: whether the term has been opened; until then, the map shows the configured rooms
@@ -74,7 +74,7 @@ class Plan(NamedTuple):
     """
 
     term: str
-    cells: Sequence[Cell]
+    cells: Sequence[RoomCell]
     has_begun: bool
     is_over: bool = False
     hours: Hours = ()
@@ -86,10 +86,10 @@ class Plan(NamedTuple):
         return counts
 
 
-class Plans:
+class RoomMaps:
     """Build room maps for any term, including configured terms that have not been opened yet."""
 
-    def __init__(self, follower: Follower, config: ClusterConfig) -> None:
+    def __init__(self, follower: LogFollower, config: ClusterConfig) -> None:
         """Load the configured catalog. Raises ConfigError."""
         self._follower = follower
         self._configured = (config.term, *(config.terms or ()))
@@ -108,18 +108,18 @@ class Plans:
         """Return the names of all terms, newest last."""
         return list(dict.fromkeys((*self._follower.chronicle.terms, *reversed(self._configured))))
 
-    def plan(self, term: str, seq: int | None = None, hours: Hours = ()) -> Plan:
+    def plan(self, term: str, seq: int | None = None, hours: Hours = ()) -> RoomMap:
         """Return a term's room map, now or as of event `seq`, for all week or for `hours`. Raises KeyError."""
         if term not in self._follower.chronicle.terms and term not in self._configured:
             raise KeyError(term)
         self._shown.add(term)
         if term in self._follower.chronicle.terms:
             is_over = seq is None and self._follower.chronicle.terms[term].closed_seq is not None
-            return Plan(term, self._cells(self._rooms(term, seq, hours)), True, is_over, hours)
-        cells = [Cell(room, FREE, False, None, None) for room in self._catalog.single]
-        return Plan(term, cells, has_begun=False, hours=hours)
+            return RoomMap(term, self._cells(self._rooms(term, seq, hours)), True, is_over, hours)
+        cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single]
+        return RoomMap(term, cells, has_begun=False, hours=hours)
 
-    def holders(self, plan: Plan) -> Mapping[str, Sequence[RequestLifecycle]]:
+    def holders(self, plan: RoomMap) -> Mapping[str, Sequence[RequestLifecycle]]:
         """Return the requests that occupy each room at the map's times, in weekly order."""
         if not plan.has_begun:
             return {}
@@ -166,32 +166,32 @@ class Plans:
         row = history.row_of(room.request) if room.state == TAKEN and room.request is not None else None
         return row is not None and bool(history.hours(row))
 
-    def _cells(self, rooms: Sequence[RoomState]) -> Sequence[Cell]:
+    def _cells(self, rooms: Sequence[RoomState]) -> Sequence[RoomCell]:
         owners = {number: self._owner(number) for number in {room.request for room in rooms}}
-        return [Cell(room.room, room.state, room.mobile, owners[room.request], room.request) for room in rooms]
+        return [RoomCell(room.room, room.state, room.mobile, owners[room.request], room.request) for room in rooms]
 
-    def _owner(self, number: int | None) -> Owner | None:
+    def _owner(self, number: int | None) -> RoomOwner | None:
         history = self._follower.chronicle
         row = None if number is None else history.row_of(number)
         if row is None:
             return None
-        return Owner(history.program_of(row), history.faculties[history.asker_of(row).faculty_id])
+        return RoomOwner(history.program_of(row), history.faculties[history.asker_of(row).faculty_id])
 
 
-class Drawn(NamedTuple):
+class LabeledRoom(NamedTuple):
     """A room ready for rendering.
 
     `title` is its translated tooltip, such as `B01-C01, salón, ocupada, Física, Ciencias, 40 puestos, proyector`. `has`
     repeats the part about capacity and features.
     """
 
-    cell: Cell
+    cell: RoomCell
     title: str
     is_found: bool
     has: str
 
 
-class Search(NamedTuple):
+class RoomFilter(NamedTuple):
     """A room search: text in the title or building name, minimum capacity, and state (including MOBILE).
 
     `when` holds the meeting times as typed.
@@ -202,24 +202,24 @@ class Search(NamedTuple):
     state: str = ""
     when: str = ""
 
-    def fits(self, cell: Cell, title: str) -> bool:
+    def fits(self, cell: RoomCell, title: str) -> bool:
         """Return whether a room matches the search text and the minimum capacity."""
         return cell.room.seats >= self.seats and plain(self.words) in plain(f"{title}, {cell.room.building}")
 
-    def wants(self, cell: Cell) -> bool:
+    def wants(self, cell: RoomCell) -> bool:
         """Return whether a room matches the state filter."""
         return self.state in ("", cell.state, MOBILE if cell.is_mobile else "")
 
 
-EVERY_ROOM: Final = Search()
+EVERY_ROOM: Final = RoomFilter()
 
 
-class Building(NamedTuple):
+class MapBuilding(NamedTuple):
     """A building on the map. `fitting` lists the rooms that match the search's text and capacity."""
 
     name: str
-    rooms: Sequence[Drawn]
-    fitting: Sequence[Cell]
+    rooms: Sequence[LabeledRoom]
+    fitting: Sequence[RoomCell]
 
     @property
     def free(self) -> int:
@@ -227,7 +227,7 @@ class Building(NamedTuple):
         return sum(cell.state == FREE for cell in self.fitting)
 
 
-def drawn(plan: Plan, say: Texts, search: Search = EVERY_ROOM) -> Sequence[Building]:
+def drawn(plan: RoomMap, say: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
     """Group a map's rooms by building for the `drawing` macro in rooms/macros.html, and apply the search.
 
     campus.js applies the same search rules while the user types.
@@ -239,12 +239,12 @@ def drawn(plan: Plan, say: Texts, search: Search = EVERY_ROOM) -> Sequence[Build
             title, has = _title(cell, say)
             if fits := search.fits(cell, title):
                 fitting.append(cell)
-            rooms.append(Drawn(cell, title, fits and search.wants(cell), has))
-        buildings.append(Building(name, rooms, fitting))
+            rooms.append(LabeledRoom(cell, title, fits and search.wants(cell), has))
+        buildings.append(MapBuilding(name, rooms, fitting))
     return buildings
 
 
-def _title(cell: Cell, say: Texts) -> tuple[str, str]:
+def _title(cell: RoomCell, say: Translations) -> tuple[str, str]:
     """Return a room's tooltip, and the part of it that describes capacity and features."""
     kept = [say("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
     has = ", ".join((say("reason.seats", count=cell.room.seats), *cell.room.labels, *kept))
@@ -252,7 +252,7 @@ def _title(cell: Cell, say: Texts) -> tuple[str, str]:
     return ", ".join((cell.room.id, *looks, *(cell.owner or ()), has)), has
 
 
-def summary(plan: Plan, say: Texts) -> Markup:
+def summary(plan: RoomMap, say: Translations) -> Markup:
     """Return the headline that counts the free rooms, mentioning the searched times if there are any."""
     counts = Counter((cell.state, cell.room.kind) for cell in plan.cells)
     if not plan.hours:
@@ -262,7 +262,7 @@ def summary(plan: Plan, say: Texts) -> Markup:
     return say.html(key, when=hours_in_words(plan.hours, say), summary=free)
 
 
-def _headline(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
+def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Markup:
     """Build the headline from room counts keyed by state and kind."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
     held = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
@@ -275,7 +275,7 @@ def _headline(counts: Mapping[tuple[str, str], int], say: Texts) -> Markup:
     return Markup(" ").join(sentences)
 
 
-def asked_plan(request: Request, plans: Plans) -> Plan:
+def asked_plan(request: Request, plans: RoomMaps) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, say = request.query_params, texts_in(request)
     term = params.get("periodo", plans.usual)
@@ -285,6 +285,6 @@ def asked_plan(request: Request, plans: Plans) -> Plan:
         raise HTTPException(404, say("rooms.no_term", term=term)) from None
 
 
-def address_of(plan: Plan, plans: Plans) -> str:
+def address_of(plan: RoomMap, plans: RoomMaps) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
     return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"

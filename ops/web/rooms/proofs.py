@@ -30,7 +30,7 @@ DAMAGED: Final = "damaged"
 _WORST_FIRST: Final = (DAMAGED, ALTERED, UNSHOWN, UNSIGNED, SIGNED)
 
 
-class Proof(NamedTuple):
+class LogVerification(NamedTuple):
     """The result of verifying one server's log at time `at_us`.
 
     `verdict` is SIGNED (unchanged up to `signed_seq`), UNSIGNED, UNSHOWN (could not be determined), ALTERED (between
@@ -46,13 +46,13 @@ class Proof(NamedTuple):
     last_seq: int = 0
 
 
-class Proofs:
+class LogVerifier:
     """Run log verifications and cache the latest results. Use it only from the event loop's thread."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self._servers = config.servers
         self._on_proof: Callable[[], None] = lambda: None
-        self._proofs: Sequence[Proof] = ()
+        self._proofs: Sequence[LogVerification] = ()
         self._verified_s = float("-inf")
         self._task: asyncio.Task[None] | None = None
 
@@ -71,7 +71,7 @@ class Proofs:
         """Whether a verification is running."""
         return self._task is not None and not self._task.done()
 
-    def worst(self) -> Proof | None:
+    def worst(self) -> LogVerification | None:
         """Return the worst result across all logs, or None if there is no result yet."""
         return min(self._proofs, key=lambda proof: _WORST_FIRST.index(proof.verdict), default=None)
 
@@ -88,14 +88,14 @@ class Proofs:
         self._on_proof()
 
 
-async def _verify_log(server: ServerConfig) -> Proof:
+async def _verify_log(server: ServerConfig) -> LogVerification:
     at_us = time.time_ns() // 1_000
     report, exit_code = await _run_verify(server.data)
     verdict = {OK: SIGNED, INTEGRITY: ALTERED if report else DAMAGED}.get(exit_code, UNSHOWN)
     if verdict == SIGNED and not report["signed_seq"] and report["events"]:
         verdict = UNSIGNED
     first_seq, last_seq = report.get("altered") or (0, 0)
-    return Proof(server.name, server.data, at_us, verdict, report.get("signed_seq", 0), first_seq, last_seq)
+    return LogVerification(server.name, server.data, at_us, verdict, report.get("signed_seq", 0), first_seq, last_seq)
 
 
 async def _run_verify(data_dir: Path) -> tuple[dict[str, Any], int]:

@@ -13,7 +13,7 @@ from ops.cluster.observe import label, observe, processes_in
 EVERY_S: Final = 1.0
 
 
-class Pulse:
+class ClusterStatusCache:
     """Poll all processes on demand, at most once per second. Use it only from the event loop's thread."""
 
     def __init__(self, config: ClusterConfig) -> None:
@@ -23,17 +23,17 @@ class Pulse:
         self._answers: Mapping[str, Any] = {}
         self._seen_us: dict[str, int] = {}
 
-    async def observed(self) -> Observed:
+    async def observed(self) -> ClusterStatus:
         """Return the status of all processes, refreshing it if it is more than a second old."""
         async with self._lock:
             if time.monotonic() - self._polled_s >= EVERY_S:
                 self._answers = await asyncio.to_thread(observe, self._config)
                 self._polled_s, now_us = time.monotonic(), time.time_ns() // 1_000
                 self._seen_us |= {label(process): now_us for process in processes_in(self._answers) if process["alive"]}
-        return Observed(self._answers, dict(self._seen_us))
+        return ClusterStatus(self._answers, dict(self._seen_us))
 
 
-class Observed(NamedTuple):
+class ClusterStatus(NamedTuple):
     """The status of the cluster's processes.
 
     `answers` is the result of `ops.cluster.observe`. `seen_us` maps each process label to the time of its last

@@ -15,7 +15,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.hours import hours_of, in_weeks
 from projections.rooms.weeks import weeks_of
@@ -38,7 +38,7 @@ _LEGACY_PATTERNS: Final = {
 }
 
 
-def in_words(reason: str | None, say: Texts) -> str:
+def in_words(reason: str | None, say: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
     if reason is None or say.language == ENGLISH:
         return reason or ""
@@ -60,7 +60,7 @@ def _legacy_values(match: re.Match[str]) -> ReasonValues:
     return values
 
 
-def _translate(code: str, values: ReasonValues, say: Texts) -> str:
+def _translate(code: str, values: ReasonValues, say: Translations) -> str:
     """Return the message for a reason code, or "" if the code is unknown or its values are unusable."""
     match code, values:
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
@@ -81,7 +81,7 @@ def _translate(code: str, values: ReasonValues, say: Texts) -> str:
     return ""
 
 
-def refused_at(here: str, answer: Res | None, say: Texts) -> Response:
+def refused_at(here: str, answer: Res | None, say: Translations) -> Response:
     """Redirect to the form at `here` with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
     if answer is not None:

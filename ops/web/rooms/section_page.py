@@ -20,13 +20,13 @@ from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import rooms_now
 from ops.web.rooms import refusals
-from ops.web.rooms.follower import Follower
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.list_words import told, why_halted
-from ops.web.rooms.listed import Listed, own_faculties
-from ops.web.rooms.plan import Plans
+from ops.web.rooms.listed import ImportJob, own_faculties
+from ops.web.rooms.plan import RoomMaps
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.fit import ANY
 
@@ -51,7 +51,7 @@ class SectionRow(NamedTuple):
     request: int | None = None
 
 
-def left_out_row(row: SkippedRow, say: Texts) -> SectionRow:
+def left_out_row(row: SkippedRow, say: Translations) -> SectionRow:
     """Build the table row for an input row that could not be parsed, with the reason."""
     sentences = told([remark._replace(lines=(), sheet=None) for remark in row.why], say)
     why = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
@@ -63,7 +63,7 @@ def section_row(
     typed: str,
     result: Result | Res | None,
     rooms: Collection[str],
-    say: Texts,
+    say: Translations,
     *,
     is_known: bool,
     request: int | None,
@@ -94,7 +94,7 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
     return {part: found for part, found in parts.items() if found}
 
 
-def former_in_words(former: Sequence[SupersededAllocation], say: Texts) -> str:
+def former_in_words(former: Sequence[SupersededAllocation], say: Translations) -> str:
     """Describe the rooms and times that a section has now, which its changed row may replace."""
     return "; ".join(
         f"{shortened(tuple(allocation.rooms), TO)} {unbroken(hours_in_words(allocation.hours, say))}"
@@ -108,7 +108,7 @@ def titles(columns: Sequence[Column], *holds: str) -> str:
 
 
 def section_page(
-    request: Request, listed: Listed, config: ClusterConfig, follower: Follower, plans: Plans
+    request: Request, listed: ImportJob, config: ClusterConfig, follower: LogFollower, plans: RoomMaps
 ) -> Response:
     """Render the preview of an import with meeting times, or its results once sending has started."""
     say, found, sending = texts_in(request), listed.found, listed.sending

@@ -14,11 +14,11 @@ from starlette.routing import BaseRoute, Route
 
 from ops.rooms.calendar_file import BUILDING, FACULTY, ROOM, figures
 from ops.web.rooms.exports import EXPORTS, file_of
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import MOBILE, Plan, Plans, address_of, asked_plan
-from ops.web.rooms.typed_hours import Typed, hours_typed
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
+from ops.web.rooms.typed_hours import TimeInput, hours_typed
 from ops.web.server import page, texts_in
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.campus import SHARED
 from projections.rooms.catalog import CLASSROOM, LAB
 from projections.rooms.use import RoomUsage, UtilizationQuery
@@ -33,10 +33,10 @@ BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
 
 
-def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
     """Return the routes of the utilization page and its downloads."""
 
-    def uses(plan: Plan, typed: Typed) -> UtilizationQuery | None:
+    def uses(plan: RoomMap, typed: TimeInput) -> UtilizationQuery | None:
         """Return the utilization query for the term, or None if it has not been opened yet."""
         return UtilizationQuery(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
 
@@ -65,13 +65,13 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     return [Route(PATH, shares), *(Route(f"{PATH}.{kind}", exported) for kind in EXPORTS)]
 
 
-def _when(request: Request) -> Typed:
+def _when(request: Request) -> TimeInput:
     """Parse the opening hours against which utilization is measured, defaulting to working hours."""
     say = texts_in(request)
     return hours_typed(request.query_params.get("cuando", "").strip() or say("shares.working"), say)
 
 
-def _heads(say: Texts) -> Sequence[str]:
+def _heads(say: Translations) -> Sequence[str]:
     return [say("request.faculty"), say("terms.rooms"), *(say(f"shares.{kind}") for kind in KINDS)]
 
 
@@ -91,7 +91,7 @@ def _kind(stay: RoomUsage) -> str:
     return MOBILE if stay.mobile else stay.room.kind
 
 
-def _use_heads(say: Texts, by: str) -> Sequence[str]:
+def _use_heads(say: Translations, by: str) -> Sequence[str]:
     about = ("rooms.building", "rooms.seats") if by == ROOM else ("terms.rooms",)
     return [say({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[by]), *map(say, about),
             *(say(f"shares.{name}") for name in USED)]  # fmt: skip

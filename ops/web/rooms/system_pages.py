@@ -12,13 +12,13 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from ops.cluster.observe import in_sync, label
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.pulse import Observed, Pulse
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.pulse import ClusterStatus, ClusterStatusCache
 from ops.web.server import page, texts_in
-from ops.web.texts import Texts, moment
+from ops.web.texts import Translations, moment
 
 
-class Row(NamedTuple):
+class ProcessRow(NamedTuple):
     """A table row for one process, or for several faculties in the same state.
 
     Unknown values are None. `has_log` is true only for servers.
@@ -34,7 +34,7 @@ class Row(NamedTuple):
     has_log: bool = False
 
 
-def routes(follower: Follower, pulse: Pulse) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, pulse: ClusterStatusCache) -> Sequence[BaseRoute]:
     """Return the route of the system page."""
 
     async def system(request: Request) -> Response:
@@ -48,7 +48,7 @@ def routes(follower: Follower, pulse: Pulse) -> Sequence[BaseRoute]:
     return [Route("/sistema", system)]
 
 
-def _summary(servers: Sequence[Mapping[str, Any]], follower: Follower, say: Texts) -> Markup:
+def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, say: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
     active = [server for server in servers if server["active"]]
     if len(active) != 1:
@@ -60,7 +60,7 @@ def _summary(servers: Sequence[Mapping[str, Any]], follower: Follower, say: Text
     return Markup(" ").join((serves, say.html("system.copies", count=len(active[0]["in_sync"]))))
 
 
-def _rows(observed: Observed, say: Texts) -> Iterator[Row]:
+def _rows(observed: ClusterStatus, say: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = observed
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
@@ -69,17 +69,21 @@ def _rows(observed: Observed, say: Texts) -> Iterator[Row]:
         role = "serves" if node["active"] else "copies" if node["name"] in copies else "catches_up"
         role = role if node["alive"] else "silent"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
-        yield Row(
+        yield ProcessRow(
             say("system.server", name=node["name"]), node["alive"], say(f"system.roles.{role}"),
             node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
         )  # fmt: skip
     if witness := answers.get("witness"):
         names = say("system.names", server=witness["primary"]) if witness["alive"] else say("system.roles.silent")
-        yield Row(say("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness"))
+        yield ProcessRow(
+            say("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
+        )
     yield from _faculties(answers["faculties"], seen_us, say)
 
 
-def _faculties(faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Texts) -> Iterator[Row]:
+def _faculties(
+    faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Translations
+) -> Iterator[ProcessRow]:
     """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
 
     def followed(faculty: Mapping[str, Any]) -> tuple[str, int]:
@@ -90,7 +94,9 @@ def _faculties(faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int
         labels = [label(faculty) for faculty in group]
         role = say("system.follow", server=server) if server else say("system.follow_nobody")
         seen = min(seen_us[name] for name in labels)
-        yield Row(say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, seen)
+        yield ProcessRow(say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, seen)
     for faculty in faculties:
         if not faculty["alive"]:
-            yield Row(faculty["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(faculty)))
+            yield ProcessRow(
+                faculty["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(faculty))
+            )

@@ -6,11 +6,11 @@ from typing import NamedTuple
 
 from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
 from ops.web.rooms.list_words import told
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.hours import Hours
 
 
-class Typed(NamedTuple):
+class TimeInput(NamedTuple):
     """The parsed content of a time field.
 
     `hours` is empty for empty or invalid input; `problem` describes the latter.
@@ -21,13 +21,13 @@ class Typed(NamedTuple):
     problem: str | None = None
 
 
-def hours_typed(text: str, say: Texts) -> Typed:
+def hours_typed(text: str, say: Translations) -> TimeInput:
     """Parse free-text meeting times, returning a translated error in `problem` if they are invalid."""
     text = text.strip()
     if not text:
-        return Typed("")
+        return TimeInput("")
     try:
-        return Typed(text, MeetingTimeParser([text]).read(text))
+        return TimeInput(text, MeetingTimeParser([text]).read(text))
     except AmbiguousText as unclear:
         [sentence] = told([unclear.remark], say)
-        return Typed(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")
+        return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

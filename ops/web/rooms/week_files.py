@@ -12,8 +12,8 @@ from starlette.routing import BaseRoute, Route
 
 from ops.rooms.calendar_file import ICS, calendar_file, row_of
 from ops.web.rooms.exports import EXPORTS, attached, file_of
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans, asked_plan
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps, asked_plan
 from ops.web.rooms.week_pages import ABOUT, BUILDING, PATH, PROGRAM, ROOM
 from ops.web.server import page, texts_in
 from projections.rooms.week import Meeting, week_of
@@ -24,7 +24,7 @@ HEADS = (
 )  # fmt: skip
 
 
-def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
     """Return the routes of the timetable downloads."""
 
     def asked(request: Request) -> tuple[str, Sequence[Meeting]]:

@@ -15,7 +15,7 @@ ASKED_MINUTES: Final = 60
 """The shortest free period that gets a link for requesting the room."""
 
 
-class Block(NamedTuple):
+class GridBlock(NamedTuple):
     """A section of a column from `start` to `end`, in minutes since midnight.
 
     It is a meeting, a free period, or several overlapping meetings side by side in `lanes`.
@@ -24,7 +24,7 @@ class Block(NamedTuple):
     start: int
     end: int
     meeting: Meeting | None = None
-    lanes: Sequence[Sequence[Block]] = ()
+    lanes: Sequence[Sequence[GridBlock]] = ()
 
     @property
     def lasts(self) -> str:
@@ -47,7 +47,7 @@ class Block(NamedTuple):
         return self.end - self.start >= ASKED_MINUTES
 
 
-class Column(NamedTuple):
+class GridColumn(NamedTuple):
     """A grid column: one day, or one room on one day.
 
     `ask` is the URL of the request form without the times, or None if the room cannot be requested. `link` is the URL
@@ -55,7 +55,7 @@ class Column(NamedTuple):
     """
 
     title: str
-    blocks: Sequence[Block]
+    blocks: Sequence[GridBlock]
     ask: str | None = None
     link: str | None = None
 
@@ -76,7 +76,7 @@ def hours_drawn(opening: OpeningHours | None) -> OpeningHours:
     return OpeningHours(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
 
-def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Block]:
+def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[GridBlock]:
     """Yield the blocks of a column from `start` to `end`.
 
     `meetings` must be sorted; an all-week one fills the column.
@@ -85,14 +85,14 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Blo
     for overlapping in _overlapping_groups(meetings):
         first, last = max(overlapping[0].start, start), min(max(meeting.end for meeting in overlapping), end)
         if first > at:
-            yield Block(at, first)
+            yield GridBlock(at, first)
         if len(overlapping) == 1:
-            yield Block(first, last, overlapping[0])
+            yield GridBlock(first, last, overlapping[0])
         else:
-            yield Block(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping)])
+            yield GridBlock(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping)])
         at = last
     if at < end:
-        yield Block(at, end)
+        yield GridBlock(at, end)
 
 
 def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:

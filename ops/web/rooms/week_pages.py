@@ -16,11 +16,11 @@ from es.names import plain
 from ops.rooms.hours_words import duration_in_words
 from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Cell, Plan, Plans, asked_plan
-from ops.web.rooms.week_grid import Column, blocks_of, hours_drawn, lasting
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomCell, RoomMap, RoomMaps, asked_plan
+from ops.web.rooms.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from ops.web.texts import day as day_of
 from projections.rooms.campus import CLOSED
 from projections.rooms.catalog import LAB
@@ -35,7 +35,7 @@ NEAR: Final = 20
 """The maximum number of suggestions when a name is not found."""
 
 
-class Sheet(NamedTuple):
+class WeekSheet(NamedTuple):
     """The weekly timetable of a room or program.
 
     - `cell`: the room; None for a program
@@ -44,12 +44,12 @@ class Sheet(NamedTuple):
     """
 
     name: str
-    columns: Sequence[Column]
+    columns: Sequence[GridColumn]
     groups: int
     minutes: int
     all_week: str
     rooms: int
-    cell: Cell | None = None
+    cell: RoomCell | None = None
 
     @property
     def time(self) -> str:
@@ -57,11 +57,11 @@ class Sheet(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
     """Return the route of the timetable page."""
     history = follower.chronicle
 
-    def found(request: Request, plan: Plan, typed: str) -> Response:
+    def found(request: Request, plan: RoomMap, typed: str) -> Response:
         """Redirect to the timetable with this name, or suggest names that contain it."""
         rooms = [cell.room for cell in plan.cells]
         names = {
@@ -118,38 +118,49 @@ def routes(follower: Follower, plans: Plans) -> Sequence[BaseRoute]:
     return [Route(PATH, week)]
 
 
-def _address(plan: Plan, plans: Plans, about: str, name: str) -> str:
+def _address(plan: RoomMap, plans: RoomMaps, about: str, name: str) -> str:
     term = {} if plan.term == plans.usual else {"periodo": plan.term}
     return urlencode(term | {about: name})
 
 
 def _sheet(
-    plan: Plan, drawn: OpeningHours, name: str, meetings: Sequence[Meeting], say: Texts, cell: Cell | None = None
-) -> Sheet:
+    plan: RoomMap,
+    drawn: OpeningHours,
+    name: str,
+    meetings: Sequence[Meeting],
+    say: Translations,
+    cell: RoomCell | None = None,
+) -> WeekSheet:
     by_hour = [meeting for meeting in meetings if meeting.day is not None]
     all_week = [meeting for meeting in meetings if meeting.day is None]
     columns = []
     for day in range(drawn.days):
         blocks = list(blocks_of((meeting for meeting in by_hour if meeting.day == day), *drawn[:2]))
         ask = None if cell is None or all_week else _request_url(plan, cell, day, say)
-        columns.append(Column(say.table("days")[DAYS[day]].capitalize(), blocks, ask))
+        columns.append(GridColumn(say.table("days")[DAYS[day]].capitalize(), blocks, ask))
     all_week_names = [meeting.room.id if cell is None else meeting.program for meeting in all_week]
     groups, rooms = {meeting.request for meeting in by_hour}, {meeting.room.id for meeting in by_hour}
     minutes = SLOT_MINUTES * len({
         (meeting.day, minute) for meeting in by_hour for minute in range(meeting.start, meeting.end, SLOT_MINUTES)
     })  # fmt: skip
-    return Sheet(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
+    return WeekSheet(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
 
 
 def _room_column(
-    plan: Plan, plans: Plans, drawn: OpeningHours, cell: Cell, day: int, meetings: Sequence[Meeting], say: Texts
-) -> Column:
+    plan: RoomMap,
+    plans: RoomMaps,
+    drawn: OpeningHours,
+    cell: RoomCell,
+    day: int,
+    meetings: Sequence[Meeting],
+    say: Translations,
+) -> GridColumn:
     that_day = [meeting for meeting in meetings if meeting.day in (None, day)]
     link = f"{PATH}?{_address(plan, plans, ROOM, cell.room.id)}"
-    return Column(cell.room.id, list(blocks_of(that_day, *drawn[:2])), _request_url(plan, cell, day, say), link)
+    return GridColumn(cell.room.id, list(blocks_of(that_day, *drawn[:2])), _request_url(plan, cell, day, say), link)
 
 
-def _request_url(plan: Plan, cell: Cell, day: int, say: Texts) -> str | None:
+def _request_url(plan: RoomMap, cell: RoomCell, day: int, say: Translations) -> str | None:
     """Return the URL of the request form (`ops.web.rooms.ask_pages`) for a room and day, with the times left open."""
     if plan.is_over or cell.state == CLOSED:
         return None

@@ -29,29 +29,29 @@ from nodes.rooms.wire.schema import Res
 from ops.rooms.changed_rows import former_of, give_back
 from ops.rooms.reasons import asked_in_words
 from ops.rooms.room_ranges import TO, shortened
-from ops.rooms.send_wishes import Sender, Sending, rooms_now
+from ops.rooms.send_wishes import BulkSubmission, ImportTarget, rooms_now
 from ops.rooms.stories import HOURS_CHANGED, ROW_CHANGED
-from ops.terminal.exits import Stopped
+from ops.terminal.exits import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.web.forms import form_of
-from ops.web.people import People, Person
+from ops.web.people import SignedInUser, UserSessions
 from ops.web.rooms import refusals
 from ops.web.rooms.acts import operator_of
-from ops.web.rooms.follower import Follower
+from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.list_words import held, refused, sheets_in, told, why_halted
-from ops.web.rooms.listed import Listed, own_faculties, trials_of
-from ops.web.rooms.plan import Plans
+from ops.web.rooms.listed import ImportJob, own_faculties, trials_of
+from ops.web.rooms.plan import RoomMaps
 from ops.web.rooms.section_page import section_page
 from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Texts
+from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, NO_SUCH_ROOM, Result
 
 PATH: Final = "/pedir/lista"
 
 
-class Row(NamedTuple):
+class ImportRow(NamedTuple):
     """A table row for one imported request.
 
     `gets` lists its rooms, or `why` explains its refusal. If `is_known`, it was already sent as number `request`.
@@ -68,7 +68,7 @@ class Row(NamedTuple):
 
 
 def routes(
-    config: ClusterConfig, directory: Path, follower: Follower, plans: Plans, uploads: Uploads[Listed]
+    config: ClusterConfig, directory: Path, follower: LogFollower, plans: RoomMaps, uploads: Uploads[ImportJob]
 ) -> Sequence[BaseRoute]:
     """Return the routes of the import pages."""
     faculties = {faculty.id: faculty.name for faculty in config.faculties}
@@ -104,7 +104,7 @@ def routes(
         trials = None
         if found.wishes and not found.problems:
             trials = await run_in_threadpool(trials_of, config, found.wishes, term)
-        return RedirectResponse(f"{PATH}/{uploads.keep(Listed(file.filename, term, found, trials))}", 303)
+        return RedirectResponse(f"{PATH}/{uploads.keep(ImportJob(file.filename, term, found, trials))}", 303)
 
     async def preview(request: Request) -> Response:
         listed, say = uploads.get(request.path_params["key"]), texts_in(request)
@@ -142,10 +142,12 @@ def routes(
             listed.sending = None if is_halted else listed.sending
             return RedirectResponse(request.url.path, 303)
         if listed.sending is None or listed.trouble is not None:
-            people: People = request.state.people
+            people: UserSessions = request.state.people
             people.note(person, "sent a list of requests", term=listed.term, requests=len(listed.wishes))
             shown = {trial.wish.transaction_id: trial.result for trial in listed.trials or ()}
-            listed.sending = Sending(listed.wishes, Sender(config, ClusterOptions(directory), listed.term), shown)
+            listed.sending = BulkSubmission(
+                listed.wishes, ImportTarget(config, ClusterOptions(directory), listed.term), shown
+            )
             listed.trouble = None
             former = former_of(listed.trials or ()) if listed.replaces else ()
             reason = HOURS_CHANGED if listed.changed else ROW_CHANGED
@@ -170,21 +172,23 @@ def _day(text: str) -> date | None:
         return None
 
 
-def _speaker(person: Person, faculty_id: int) -> Principal:
+def _speaker(person: SignedInUser, faculty_id: int) -> Principal:
     """Return the principal as which the user releases a faculty's rooms."""
     return operator_of(person) or principals.faculty(faculty_id)
 
 
-def _send(listed: Listed, sending: Sending, before: Callable[[], None]) -> None:
+def _send(listed: ImportJob, sending: BulkSubmission, before: Callable[[], None]) -> None:
     """Call `before`, then send the requests, recording any error. Runs in its own thread."""
     try:
         before()
         sending.send(stops_on_signals=False)
-    except (EsError, OSError, Stopped) as error:
+    except (EsError, OSError, CommandExit) as error:
         listed.trouble = str(error)
 
 
-def _rows(listed: Listed, faculties: dict[int, str], follower: Follower, say: Texts) -> Sequence[Row]:
+def _rows(
+    listed: ImportJob, faculties: dict[int, str], follower: LogFollower, say: Translations
+) -> Sequence[ImportRow]:
     """Build the table rows, with dry-run results before sending and actual results afterwards."""
     trials: Sequence[PreviewRow | None] = listed.trials or [None] * len(listed.wishes)
     results = listed.sending.results if listed.sending else {}
@@ -203,5 +207,7 @@ def _rows(listed: Listed, faculties: dict[int, str], follower: Follower, say: Te
         elif result is not None:
             why = refusals.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
         number = story.number if story else None
-        rows.append(Row(wish, faculties[wish.faculty_id], asked, trial and trial.had, gets, why, is_known, number))
+        rows.append(
+            ImportRow(wish, faculties[wish.faculty_id], asked, trial and trial.had, gets, why, is_known, number)
+        )
     return rows

@@ -20,7 +20,7 @@ from nodes.transport.authenticator import Authenticator
 from nodes.transport.calls import Reconnector
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.roles import NODES_ALONE
-from ops.lab.drills.tcp_relay import Relay, Way
+from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
 NAMES = ("a", "b")
 SERVER, OTHER = map(principals.server, NAMES)
@@ -127,13 +127,13 @@ def test_a_connection_on_which_a_byte_was_changed_is_made_again(caller: Caller, 
     pub = caller.serve()
     is_changed: list[bool] = []
 
-    def change_a_byte(way: Way, said: bytes) -> bytes:
-        if way is Way.UP or not caller.heard or is_changed:
+    def change_a_byte(way: Direction, said: bytes) -> bytes:
+        if way is Direction.UP or not caller.heard or is_changed:
             return said
         is_changed.append(True)
         return said[:-1] + bytes([said[-1] ^ 1])
 
-    relay = Relay(int(sockets.bound_endpoint(pub).rpartition(":")[2]), change_a_byte)
+    relay = TcpRelay(int(sockets.bound_endpoint(pub).rpartition(":")[2]), change_a_byte)
     stack.callback(relay.close)
     caller.call(relay.port)
     caller.turn_until(lambda: caller.hears(pub))
@@ -149,7 +149,7 @@ def test_a_connection_on_which_a_byte_was_changed_is_made_again(caller: Caller, 
 
 def test_a_connection_that_only_breaks_is_left_to_libzmq(caller: Caller, stack: ExitStack) -> None:
     pub = caller.serve()
-    relay = Relay(int(sockets.bound_endpoint(pub).rpartition(":")[2]))
+    relay = TcpRelay(int(sockets.bound_endpoint(pub).rpartition(":")[2]))
     stack.callback(relay.close)
     caller.call(relay.port)
     for _ in range(3):

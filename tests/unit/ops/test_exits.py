@@ -13,7 +13,7 @@ import pytest
 
 from es.errors import LogWriteFailed
 from nodes.keys.key_file import KeysError
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, Stopped, leave_with
+from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, leave_with
 from ops.terminal.options import process_options
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
@@ -22,7 +22,7 @@ from tests.waiting import WITHIN_S
 @pytest.mark.parametrize(
     ("error", "sentence", "exit_code"),
     [
-        (Stopped("the logs differ", INTEGRITY), "the logs differ", INTEGRITY),
+        (CommandExit("the logs differ", INTEGRITY), "the logs differ", INTEGRITY),
         (LogWriteFailed("the log could not be written"), "the log could not be written", UNREACHABLE),
         (OSError(errno.EMFILE, os.strerror(errno.EMFILE)), "Too many open files", REFUSED),
         (OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "x"), "x: No space left on device", UNREACHABLE),

@@ -19,7 +19,7 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.web.rooms import follower as module
-from ops.web.rooms.follower import Change, Follower
+from ops.web.rooms.follower import HistoryUpdate, LogFollower
 from projections.rooms.catalog import default_catalog
 from projections.rooms.chronicle import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -55,9 +55,9 @@ def store(config: ClusterConfig, server: str, batches: list[Batch]) -> None:
 
 
 @asynccontextmanager
-async def following(config: ClusterConfig) -> AsyncIterator[tuple[Follower, list[Change]]]:
-    changes: list[Change] = []
-    follower = Follower(config)
+async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, list[HistoryUpdate]]]:
+    changes: list[HistoryUpdate] = []
+    follower = LogFollower(config)
     await follower.start(changes.append)
     try:
         yield follower, changes

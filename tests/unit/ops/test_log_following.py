@@ -19,8 +19,8 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.chain import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent import die_with_parent
-from ops.log.follow import GONE_MAX_S, FollowedLog
-from ops.terminal.exits import INTEGRITY, Stopped
+from ops.log.follow import GONE_MAX_S, LogTailer
+from ops.terminal.exits import INTEGRITY, CommandExit
 from tests.contract.chains import IDENTITY, chain
 
 BATCHES = chain(6)
@@ -54,7 +54,7 @@ class Follower:
         self.make(BATCHES[:3], IDENTITY)
         self.told: list[str] = []
         self.now_s = 0.0
-        self.log = FollowedLog(directory, self.told.append, lambda: self.now_s)
+        self.log = LogTailer(directory, self.told.append, lambda: self.now_s)
         assert self.news() == BATCHES[:3]
 
     def make(self, batches: Sequence[Batch], identity: NodeIdentity = WIPED) -> None:
@@ -152,7 +152,7 @@ def test_another_history_is_not_gone_on_with(follower: Follower, first_other: in
     same = BATCHES[:first_other]
     others = chain(4, head_of(same[-1]), epoch=2) if same else chain(4, epoch=2)
     follower.replace([*same, *others])
-    with pytest.raises(Stopped, match="has a different history than the one followed up to seq 9") as stopped:
+    with pytest.raises(CommandExit, match="has a different history than the one followed up to seq 9") as stopped:
         follower.soon()
     assert stopped.value.exit_code == INTEGRITY
 
@@ -162,7 +162,7 @@ def test_a_history_that_was_exchanged_within_the_file_is_not_gone_on_with(follow
     make(other, chain(6, epoch=2), IDENTITY)
     with (follower.directory / "data.mdb").open("r+b") as data:
         data.write((other / "data.mdb").read_bytes())
-    with pytest.raises(Stopped, match="different history"):
+    with pytest.raises(CommandExit, match="different history"):
         follower.news()
 
 

@@ -19,15 +19,15 @@ from nodes.keys.principals import Principal
 from ops.chat.founding import ensure_config, let_in, place_of
 from ops.cluster.applications import principals_of
 from ops.cluster.directory import config_in_force, prepare
-from ops.web.chat.announcer import Announcer
-from ops.web.chat.conversation import Shared
+from ops.web.chat.announcer import RoomAnnouncer
+from ops.web.chat.conversation import SharedChatState
 from ops.web.chat.part import part
 from ops.web.chat.program_rooms import ProgramRooms
-from ops.web.chat.sendings import Sendings
-from ops.web.people import People
+from ops.web.chat.sendings import SendDeduplicator
+from ops.web.people import UserSessions
 from ops.web.rooms import part as rooms_part
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps
 from ops.web.server import build
 from projections.rooms.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -46,7 +46,7 @@ PEOPLE = [Principal("user", name) for name in ("ana", "luis@example.edu", "José
 
 class Site(NamedTuple):
     app: ASGIApp
-    follower: Follower
+    follower: LogFollower
     term: str
 
 
@@ -66,12 +66,12 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
     config = config_in_force(directory)
     make_missing(config.keys, principals_of(config))
     let_in(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
-    follower, place = Follower(config), place_of(directory)
-    plans = Plans(follower, config)
+    follower, place = LogFollower(config), place_of(directory)
+    plans = RoomMaps(follower, config)
     rooms = ProgramRooms(follower, plans, ["Biología"])
-    messages = part(Shared(place, rooms, Announcer(follower, plans, place), Sendings()))
+    messages = part(SharedChatState(place, rooms, RoomAnnouncer(follower, plans, place), SendDeduplicator()))
     parts = [rooms_part.part(config, directory, follower), messages]
-    app, _ = build(parts, People(config, directory), config.web.hosts)
+    app, _ = build(parts, UserSessions(config, directory), config.web.hosts)
     return Site(app, follower, config.term)
 
 

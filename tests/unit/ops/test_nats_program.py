@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.engine import program_path
-from ops.terminal.exits import Stopped
+from ops.terminal.exits import CommandExit
 
 
 @pytest.mark.parametrize(
@@ -25,5 +25,5 @@ def test_an_old_nats_server_is_refused_by_name(
     if refusal is None:
         assert program_path() == str(program)
     else:
-        with pytest.raises(Stopped, match=refusal):
+        with pytest.raises(CommandExit, match=refusal):
             program_path()

@@ -6,8 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import one_host
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps
 from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm
 from projections.rooms.machine import RoomsMachine
@@ -16,8 +16,8 @@ from tests.unit.rooms.driver import Driver
 
 def test_pages_mean_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
     config = replace(one_host(tmp_path, cluster_id="campus"), term="2026-1")
-    follower, driver = Follower(config), Driver(RoomsMachine(default_catalog()))
-    plans = Plans(follower, config)
+    follower, driver = LogFollower(config), Driver(RoomsMachine(default_catalog()))
+    plans = RoomMaps(follower, config)
 
     def meant() -> str:
         for batch in driver.batches:

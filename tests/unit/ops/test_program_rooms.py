@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 from nodes.config.cluster import one_host
-from ops.chat.founding import Place
+from ops.chat.founding import ChatLocation
 from ops.web.chat import program_rooms as module
-from ops.web.chat.announcer import TOLD, Announcer
-from ops.web.chat.program_rooms import Day, ProgramRooms
-from ops.web.rooms.follower import Follower
-from ops.web.rooms.plan import Plans
+from ops.web.chat.announcer import TOLD, RoomAnnouncer
+from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
+from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.plan import RoomMaps
 from ops.web.texts import texts_of
 from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
@@ -31,25 +31,25 @@ ANA = "operator:ana"
 
 
 @pytest.fixture
-def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, Follower, ProgramRooms]:
+def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, LogFollower, ProgramRooms]:
     monkeypatch.setattr(module, "SHARE", 0)
     config = one_host(tmp_path, cluster_id="campus")
-    follower, driver = Follower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
+    follower, driver = LogFollower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
     driver.begin_epoch()
-    return driver, follower, ProgramRooms(follower, Plans(follower, config), ["Arte"])
+    return driver, follower, ProgramRooms(follower, RoomMaps(follower, config), ["Arte"])
 
 
-def follow(driver: Driver, follower: Follower) -> None:
+def follow(driver: Driver, follower: LogFollower) -> None:
     for batch in driver.batches:
         if batch.first_seq > follower.chronicle.seq:
             follower.chronicle.apply(batch)
 
 
 @pytest.fixture
-def now(campus: tuple[Driver, Follower, ProgramRooms]) -> Callable[[str], Sequence[Day] | None]:
+def now(campus: tuple[Driver, LogFollower, ProgramRooms]) -> Callable[[str], Sequence[ScheduleDay] | None]:
     """The days that a group's page shows at once."""
 
-    def look(group: str) -> Sequence[Day] | None:
+    def look(group: str) -> Sequence[ScheduleDay] | None:
         driver, follower, rooms = campus
         follow(driver, follower)
         shown = rooms.of(group, texts_of("en"))
@@ -59,7 +59,7 @@ def now(campus: tuple[Driver, Follower, ProgramRooms]) -> Callable[[str], Sequen
 
 
 def test_a_program_has_the_rooms_that_it_has_now(
-    campus: tuple[Driver, Follower, ProgramRooms], now: Callable[[str], Sequence[Day] | None]
+    campus: tuple[Driver, LogFollower, ProgramRooms], now: Callable[[str], Sequence[ScheduleDay] | None]
 ) -> None:
     driver = campus[0]
     assert now("Avisos") is None
@@ -78,7 +78,7 @@ def test_a_program_has_the_rooms_that_it_has_now(
 
 
 def test_the_present_class_comes_first(
-    campus: tuple[Driver, Follower, ProgramRooms], monkeypatch: pytest.MonkeyPatch
+    campus: tuple[Driver, LogFollower, ProgramRooms], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     driver, follower, rooms = campus
     every_day = hours_of([f"{day} 08:00-09:50" for day in DAYS])
@@ -86,7 +86,7 @@ def test_the_present_class_comes_first(
     driver.allocate("t2", 1, 0, fit=Requirements(hours=hours_of([f"{day} 07:00-08:00" for day in DAYS]), group="01"))
     follow(driver, follower)
 
-    def days_at(hour: int, minute: int) -> tuple[Sequence[Day], Sequence[Day]]:
+    def days_at(hour: int, minute: int) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
         monkeypatch.setattr(module, "local", lambda _: datetime(2025, 8, 4, hour, minute, tzinfo=UTC))
         shown = rooms.of("Sistemas", texts_of("en"))
         assert shown is not None
@@ -102,11 +102,11 @@ def test_the_present_class_comes_first(
 
 
 def test_a_group_reads_of_each_change_in_the_readers_language(
-    campus: tuple[Driver, Follower, ProgramRooms], tmp_path: Path
+    campus: tuple[Driver, LogFollower, ProgramRooms], tmp_path: Path
 ) -> None:
     driver, follower, _ = campus
-    place = Place(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
-    announcer = Announcer(follower, Plans(follower, one_host(tmp_path, cluster_id="campus")), place)
+    place = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
+    announcer = RoomAnnouncer(follower, RoomMaps(follower, one_host(tmp_path, cluster_id="campus")), place)
 
     def told(language: str = "en") -> Mapping[str, str]:
         """What the groups read last."""

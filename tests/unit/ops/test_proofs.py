@@ -8,17 +8,17 @@ from pathlib import Path
 
 from es.log.chain import head_of
 from ops.cluster.directory import config_in_force
-from ops.web.rooms.proofs import ALTERED, DAMAGED, SIGNED, UNSHOWN, Proof, Proofs
+from ops.web.rooms.proofs import ALTERED, DAMAGED, SIGNED, UNSHOWN, LogVerification, LogVerifier
 from tests.contract.chains import chain
 from tests.unit.ops.test_log_verification import batches_of, keep, own_history, signed, store
 
 
-def proven(directory: Path) -> Proof:
+def proven(directory: Path) -> LogVerification:
     """The worst proof of a stopped cluster, whose server b says nothing."""
     (directory / "server-b" / "data.mdb").unlink(missing_ok=True)
 
-    async def prove() -> Proof:
-        proofs, done = Proofs(config_in_force(directory)), asyncio.Event()
+    async def prove() -> LogVerification:
+        proofs, done = LogVerifier(config_in_force(directory)), asyncio.Event()
         proofs.start(done.set)
         proofs.renew()
         proofs.renew()  # one is under way

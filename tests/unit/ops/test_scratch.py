@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from ops.lab import scratch
-from ops.lab.outcome import NotPermitted
+from ops.lab.outcome import UnsupportedHost
 from ops.lab.scratch import free_base_port, scratch_directory
 
 ASKS = "from ops.lab.scratch import free_base_port; print(free_base_port(), flush=True); input()"
@@ -34,7 +34,7 @@ def test_it_is_gone_unless_it_is_to_be_kept() -> None:
     kept.path.rmdir()
 
 
-@pytest.mark.parametrize(("why", "is_kept"), [(OSError, True), (NotPermitted, False), (KeyboardInterrupt, False)])
+@pytest.mark.parametrize(("why", "is_kept"), [(OSError, True), (UnsupportedHost, False), (KeyboardInterrupt, False)])
 def test_it_stays_where_something_went_wrong(
     why: type[BaseException], is_kept: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -21,7 +21,7 @@ from ops.cluster.directory import config_in_force, write_whole
 from ops.cluster.observe import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, pause_after
 from ops.lab.scratch import free_base_port
-from ops.terminal.exits import Stopped
+from ops.terminal.exits import CommandExit
 from tests.unit.ops.command import REPOSITORY, aulario
 from tests.waiting import WITHIN_S
 
@@ -77,7 +77,7 @@ def test_a_dead_child_stays_dead_without_restart_and_ends_the_wait_for_readiness
     supervisor = witnessed.supervisor
     supervisor.await_ready(witnessed.answers, WITHIN_S)
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-    with pytest.raises(Stopped, match="witness was killed by SIGKILL") as stopped:
+    with pytest.raises(CommandExit, match="witness was killed by SIGKILL") as stopped:
         supervisor.await_ready(lambda: "never", WITHIN_S)
     assert stopped.value.exit_code == 3
     assert supervisor.turn() == []
@@ -103,7 +103,7 @@ def test_who_says_how_far_it_has_read_is_waited_for(witnessed: Witnessed, event:
         supervisor.await_ready(reads, LIMIT_S)
         assert time.monotonic() > ready_s
     else:
-        with pytest.raises(Stopped, match="it reads"):
+        with pytest.raises(CommandExit, match="it reads"):
             supervisor.await_ready(reads, LIMIT_S)
 
 
@@ -219,7 +219,7 @@ def test_a_child_that_cannot_start_says_why_in_its_own_words_and_code(cluster: P
         supervisor = Supervisor(cluster / "logs", lambda pids: None)
         supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
         try:
-            with pytest.raises(Stopped, match=rf"^witness: .*{endpoint}") as stopped:
+            with pytest.raises(CommandExit, match=rf"^witness: .*{endpoint}") as stopped:
                 supervisor.await_ready(lambda: "never", WITHIN_S)
         finally:
             supervisor.stop()

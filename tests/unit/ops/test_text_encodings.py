@@ -20,7 +20,7 @@ from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
 from ops.log.checkpoint_text import read_saved, to_plain
 from ops.log.receipts import read_results
-from ops.terminal.exits import Stopped
+from ops.terminal.exits import CommandExit
 
 ENCODINGS = {
     "UTF-8 with a mark": (BOM_UTF8, "utf-8"),
@@ -73,6 +73,6 @@ def test_results_of_several_files_put_together_are_read(tmp_path: Path) -> None:
 def test_a_file_in_a_code_page_is_named(tmp_path: Path, name: str, said: str) -> None:
     text, read = FILES[name]
     (tmp_path / name).write_bytes(b"\r\n" + text.replace("\r\n", " ").encode("windows-1252"))
-    with pytest.raises((click.UsageError, Stopped, ConfigError)) as refused:
+    with pytest.raises((click.UsageError, CommandExit, ConfigError)) as refused:
         read(tmp_path / name)
     assert str(refused.value).endswith(said)

@@ -6,7 +6,7 @@ import pytest
 
 from nodes.rooms.lists.hours import MeetingTimeParser
 from ops.rooms.hours_words import hours_in_words, unbroken
-from ops.web.rooms.week_grid import Block, blocks_of, hours_drawn
+from ops.web.rooms.week_grid import GridBlock, blocks_of, hours_drawn
 from ops.web.texts import LANGUAGES, texts_of
 from projections.rooms.catalog import Room
 from projections.rooms.hours import DAYS, hours_of
@@ -17,7 +17,7 @@ def meeting(start: int, end: int, group: str, day: int | None = 0) -> Meeting:
     return Meeting(day, 60 * start, 60 * end, Room("A1", "classroom", "A", 45), "Física", group, 45, "Ciencias", 7)
 
 
-def drawn(block: Block) -> tuple[object, ...]:
+def drawn(block: GridBlock) -> tuple[object, ...]:
     """From when to when, and the group, or those of each lane."""
     lanes = [[drawn(one) for one in lane] for lane in block.lanes]
     return block.times, block.meeting.group if block.meeting else lanes

@@ -7,32 +7,40 @@ from typing import Any
 from uuid import UUID
 
 from nodes.config.cluster import ClusterConfig, FacultyName, one_host
-from ops.lab.report.facts import Case, Load, Round, Run, Step, Strike, Usage
+from ops.lab.report.facts import (
+    AcceptanceResult,
+    ConcurrencyStep,
+    LoadRound,
+    LoadSpec,
+    PrimaryKill,
+    ResourceUsage,
+    RunRecord,
+)
 from ops.lab.report.figures import figures
 from projections.rooms.timings import FailoverTiming, FinalReply, RequestTimings
 
 PROGRAMS = ("Álgebra", "Física")
-ASYNC, LBB = Load("async", 7, 2), Load("lbb", 10, 4)
+ASYNC, LBB = LoadSpec("async", 7, 2), LoadSpec("lbb", 10, 4)
 LOADS = (ASYNC, LBB)
 ROUNDS = tuple(
-    Round(load, f"{load.pattern}-{number}", 1_000_000 * number, 1_000_000 * number + 500_000)
+    LoadRound(load, f"{load.pattern}-{number}", 1_000_000 * number, 1_000_000 * number + 500_000)
     for number in (1, 2) for load in LOADS
 )  # fmt: skip
-STRIKE = Strike("a", 1, 5_000_000, 5_450_000, ["struck-0"])
-STEPS = (Step(10, "stress-10", 6_000_000, 6_500_000), Step(50, "stress-50", 7_000_000, 7_500_000))
+STRIKE = PrimaryKill("a", 1, 5_000_000, 5_450_000, ["struck-0"])
+STEPS = (ConcurrencyStep(10, "stress-10", 6_000_000, 6_500_000), ConcurrencyStep(50, "stress-50", 7_000_000, 7_500_000))
 CASES = (
-    Case("CP3", True, "observed_CP3", {"labs": 60, "mobile": 0}),
-    Case("CP6", False, "observed_CP6", {"found": 1, "results": 2, "violations": 0, "equal": False}),
-    Case("CP11", None, "unencrypted"),
+    AcceptanceResult("CP3", True, "observed_CP3", {"labs": 60, "mobile": 0}),
+    AcceptanceResult("CP6", False, "observed_CP6", {"found": 1, "results": 2, "violations": 0, "equal": False}),
+    AcceptanceResult("CP11", None, "unencrypted"),
 )
 USAGE = (
-    Usage("server-a", [100, 200_100], [50.0, 70.0], [40_000_000, 41_000_000]),
-    Usage("server-a workers", [100, 200_100], [10.0, 30.0], [20_000_000, 20_000_000]),
-    Usage("faculty-1", [100, 200_100], [5.0, 5.0], [30_000_000, 30_000_000]),
-    Usage("faculty-2", [], [], []),
+    ResourceUsage("server-a", [100, 200_100], [50.0, 70.0], [40_000_000, 41_000_000]),
+    ResourceUsage("server-a workers", [100, 200_100], [10.0, 30.0], [20_000_000, 20_000_000]),
+    ResourceUsage("faculty-1", [100, 200_100], [5.0, 5.0], [30_000_000, 30_000_000]),
+    ResourceUsage("faculty-2", [], [], []),
 )
 HOST = {"cores": 2, "machine": "x86_64", "kernel": "6.1", "python": "3.11"}
-RUN = Run("2026-01-02T03:04:05+00:00", 12.5, 2, HOST, {"security": "none"}, ROUNDS, STRIKE, STEPS, CASES, USAGE)
+RUN = RunRecord("2026-01-02T03:04:05+00:00", 12.5, 2, HOST, {"security": "none"}, ROUNDS, STRIKE, STEPS, CASES, USAGE)
 RECOVERY = FailoverTiming(2, "b", 40, 1, 410, 25, 3.5)
 ROOMS = [
     {"term": "async-2", "name": "async 7+2",
@@ -46,7 +54,7 @@ def config(directory: Path) -> ClusterConfig:
     return one_host(directory, cluster_id="c", faculties=2, names=names)
 
 
-def told(number: int, term: str, load: Load, status: str = "ACCEPTED") -> FinalReply:
+def told(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED") -> FinalReply:
     """The n-th request: it took n ms at its program."""
     return FinalReply(
         1 if load is ASYNC else 2, PROGRAMS[number % 2], str(UUID(int=number)), term, load.classrooms, load.labs,
@@ -78,6 +86,6 @@ def model() -> RequestTimings:
     return made
 
 
-def a_report(directory: Path, run: Run | None = RUN) -> dict[str, Any]:
+def a_report(directory: Path, run: RunRecord | None = RUN) -> dict[str, Any]:
     """The figures of the run, or of the same requests without one."""
     return figures(config(directory), model(), run, ROOMS)

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from ops.lab.report.charts import HEIGHT, LEFT, RIGHT, WIDTH, Axis, Mark, Series, bars, dots, lines
+from ops.lab.report.charts import HEIGHT, LEFT, RIGHT, WIDTH, Axis, AxisMarker, Series, bars, dots, lines
 
 
 @pytest.mark.parametrize("log", [False, True])
@@ -24,7 +24,7 @@ def test_nothing_to_show_is_no_chart() -> None:
 
 
 def test_every_point_is_inside() -> None:
-    drawn = dots([Series("a", [(-5, 1), (900, 2_000)])], "x", "y", [Mark(0, "killed")], log_y=True)
+    drawn = dots([Series("a", [(-5, 1), (900, 2_000)])], "x", "y", [AxisMarker(0, "killed")], log_y=True)
     places = [(float(x), float(y)) for x, y in re.findall(r'cx="([\d.]+)" cy="([\d.]+)"', drawn)]
     assert len(places) == 2
     assert all(LEFT <= x <= WIDTH - RIGHT and 0 <= y <= HEIGHT for x, y in places)

@@ -14,7 +14,7 @@ from nodes.replication.datadir import initialise
 from ops.lab.report import performance
 from ops.lab.report.reading import longest_log
 from ops.lab.report.runner import _cp7
-from ops.terminal.exits import UNREACHABLE, Stopped
+from ops.terminal.exits import UNREACHABLE, CommandExit
 
 
 def test_the_logs_of_other_machines_are_not_looked_for(tmp_path: Path) -> None:
@@ -24,7 +24,7 @@ def test_the_logs_of_other_machines_are_not_looked_for(tmp_path: Path) -> None:
     shutil.rmtree(a)
     assert longest_log(config) == b
     shutil.rmtree(b)
-    with pytest.raises(Stopped) as stopped:
+    with pytest.raises(CommandExit) as stopped:
         longest_log(config)
     assert stopped.value.exit_code == UNREACHABLE
 

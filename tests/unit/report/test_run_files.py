@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.report.facts import PROGRAMS_FILE, RUN_FILE, NotARun, read_run, read_told, write_run
+from ops.lab.report.facts import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_told, write_run
 from ops.lab.report.files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_files
 from projections.rooms.timings import COLUMNS
 from tests.unit.ops.command import aulario
@@ -39,7 +39,7 @@ def test_a_run_does_not_begin_over_what_is_there(tmp_path: Path, name: str) -> N
 @pytest.mark.parametrize("content", ["", "{}", '{"format": 2}', '{"format": 1}', "[]"])
 def test_what_is_no_run_is_refused_in_one_sentence(tmp_path: Path, content: str) -> None:
     (tmp_path / RUN_FILE).write_text(content)
-    with pytest.raises(NotARun, match="is not a valid run file"):
+    with pytest.raises(InvalidRunFile, match="is not a valid run file"):
         read_run(tmp_path)
 
 
@@ -47,13 +47,13 @@ def test_a_run_of_another_format_is_refused(tmp_path: Path) -> None:
     write_run(tmp_path, RUN, [])
     path = tmp_path / RUN_FILE
     path.write_text(path.read_text().replace('"format": 1', '"format": 2'))
-    with pytest.raises(NotARun, match="unsupported format version"):
+    with pytest.raises(InvalidRunFile, match="unsupported format version"):
         read_run(tmp_path)
 
 
 def test_what_no_program_was_told_is_refused(tmp_path: Path) -> None:
     (tmp_path / PROGRAMS_FILE).write_text("faculty_id\nx\n")
-    with pytest.raises(NotARun, match=PROGRAMS_FILE):
+    with pytest.raises(InvalidRunFile, match=PROGRAMS_FILE):
         read_told(tmp_path)
 
 
