@@ -43,7 +43,7 @@ from es.replication.transitions import Role
 from es.replication.witness import SaveRegister, Witness, WitnessEffect
 from es.testing.checker import InvariantChecker, InvariantViolation
 from es.testing.disk import CorruptibleLog, SimulatedDisk
-from es.testing.faults import FaultProfile
+from es.testing.fault_profile import FaultProfile
 from es.testing.rebuilding import RegisterRebuildChecker
 from es.testing.world import SimulatedWorld, between
 

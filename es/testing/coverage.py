@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from es.replication.effects import Halt, RoleChanged
 from es.replication.transitions import TRANSITIONS, Role
 from es.testing.cluster import SimulatedNode
-from es.testing.faults import DEFAULT
+from es.testing.fault_profile import DEFAULT
 from es.testing.faulty_cluster import FaultyCluster
 
 Transition = tuple[Role, str]

@@ -17,7 +17,7 @@ from es.replication.messages import Beacon, CompareAndSwap, Frame, Granted, Mess
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
 from es.testing.cluster import PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
-from es.testing.faults import CALM, FaultProfile
+from es.testing.fault_profile import CALM, FaultProfile
 
 REQUESTS: Final = "requests"
 WRITER: Final = "writer"

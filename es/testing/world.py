@@ -12,7 +12,7 @@ from es.replication.effects import WITNESS
 from es.replication.instant import ClockReading
 from es.testing.checker import InvariantViolation
 from es.testing.clock import SimulatedClock
-from es.testing.faults import CALM, FaultProfile
+from es.testing.fault_profile import CALM, FaultProfile
 
 LINK_US = (100, 1_500)
 

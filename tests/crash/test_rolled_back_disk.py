@@ -17,7 +17,7 @@ from es.replication.effects import Halt, SendMessage
 from es.replication.messages import Fetch, Register, RolledBack
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.ledger import Credit, Ledger
+from es.testing.example_ledger import Credit, Ledger
 from tests.crash.damage import META_PAGES, PAGE_BYTES
 from tests.unit.replication.driver import CLUSTER, A, B, Driver
 

@@ -1,4 +1,4 @@
-"""The ledger (es.testing.ledger) behind real servers.
+"""The ledger (es.testing.example_ledger) behind real servers.
 
 python -m tests.process.ledger_server DIRECTORY BASE_PORT a|b|witness
 """
@@ -12,7 +12,7 @@ from typing import Any, Final
 from es.names import is_name, is_plain
 from es.replication.effects import Refusal, SendAnswers
 from es.replication.instant import ClockReading
-from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
+from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys.cluster_keys import LOCAL, make_missing, nodes_of
 from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind

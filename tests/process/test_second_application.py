@@ -16,7 +16,7 @@ import pytest
 import zmq
 
 from es.log.lmdb_log import LmdbLog
-from es.testing.ledger import Ledger
+from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ServerConfig
 from nodes.keys import principals
 from nodes.keys.cluster_keys import LOCAL

@@ -19,7 +19,7 @@ CATALOG = Catalog.of(
 
 
 class RoomsVocabulary:
-    """An es.testing.scenario.ScriptVocabulary."""
+    """An es.testing.scripted_scenario.ScriptVocabulary."""
 
     application = NAME
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation
-from es.testing.scenario import LEDGER, play
+from es.testing.scripted_scenario import LEDGER, play
 from tests.scenarios.promises import PROMISES
 from tests.scenarios.rooms_vocabulary import RoomsVocabulary
 

@@ -19,10 +19,10 @@ from es.replication.timing import Timing
 from es.replication.transitions import Role
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedNode
-from es.testing.faults import FaultProfile
+from es.testing.example_ledger import Ledger
+from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import READER, FaultyCluster
-from es.testing.ledger import Ledger
-from es.testing.ledger_load import LedgerLoad
+from es.testing.ledger_workload import LedgerLoad
 
 NAMES = ("a", "b", "c")
 START_US = 1_700_000_000_000_000

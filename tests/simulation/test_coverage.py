@@ -8,8 +8,8 @@ from itertools import pairwise
 
 from es.replication.transitions import TRANSITIONS, Role
 from es.testing.coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
-from es.testing.injector import AFTERMATH_US
-from es.testing.scenario import play
+from es.testing.fault_injector import AFTERMATH_US
+from es.testing.scripted_scenario import play
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import COVERING
 

@@ -12,9 +12,9 @@ from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.replication.witness import Witness
 from es.testing.cluster import SimulatedCluster
-from es.testing.faults import CALM
+from es.testing.example_ledger import Credit, Ledger, ReadTotal
+from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import READ_EVERY_US, REQUESTS, SOURCES, FaultyCluster
-from es.testing.ledger import Credit, Ledger, ReadTotal
 
 FROZEN_US = 200_000
 LOOK_EVERY_US = 100

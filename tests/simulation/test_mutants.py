@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from es.testing.checker import InvariantViolation
-from es.testing.directed import DIRECTED
+from es.testing.directed_schedules import DIRECTED
 from es.testing.mutants import applied
-from es.testing.scenario import play
+from es.testing.scripted_scenario import play
 from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search
 from ops.lab.sim.mutants import MUTANTS

@@ -10,8 +10,8 @@ from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedCluster
-from es.testing.faults import CALM
-from es.testing.ledger import Credit, Ledger
+from es.testing.example_ledger import Credit, Ledger
+from es.testing.fault_profile import CALM
 
 CREDITS = 5
 

@@ -9,7 +9,7 @@ from functools import cache
 import pytest
 from click.testing import CliRunner
 
-from es.testing.faults import RATES
+from es.testing.fault_profile import RATES
 from ops.cli import cli
 from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, shrink, watch
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule

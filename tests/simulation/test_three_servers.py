@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from es.replication.timing import Timing
-from es.testing.faults import FaultProfile
+from es.testing.example_ledger import Ledger
+from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
-from es.testing.ledger import Ledger
-from es.testing.ledger_load import LedgerLoad
+from es.testing.ledger_workload import LedgerLoad
 from tests.simulation.three_servers import SERVERS, WITHIN_US, Schedule
 
 

@@ -12,10 +12,10 @@ from typing import Final
 
 from es.replication.effects import WITNESS
 from es.replication.timing import Timing
-from es.testing.faults import FaultProfile
+from es.testing.example_ledger import Ledger
+from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
-from es.testing.ledger import Ledger
-from es.testing.ledger_load import LedgerLoad
+from es.testing.ledger_workload import LedgerLoad
 from ops.lab.outcome import CheckFailure, CheckResult
 from tests.prove.command import command, replay, start
 

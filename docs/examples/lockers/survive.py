@@ -4,7 +4,7 @@ from lockers import Lockers
 
 from es.replication.timing import Timing
 from es.testing.cluster import Workload
-from es.testing.faults import CALM
+from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import FaultyCluster
 
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 from es.replication.effects import Refusal
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedCluster
-from es.testing.repeating_clients import RetryingClient, RetryingClients
+from es.testing.retrying_clients import RetryingClient, RetryingClients
 from projections.chat.checker import check_registry
 from projections.chat.registry import (
     NAME,

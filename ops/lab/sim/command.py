@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import click
 
-from es.testing.faults import RATES
+from es.testing.fault_profile import RATES
 from ops.cluster.running import interrupt_on_signals
 from ops.lab.sim import report
 from ops.lab.sim.mutant_search import search

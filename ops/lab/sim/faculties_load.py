@@ -12,7 +12,7 @@ from typing import Any
 from uuid import UUID
 
 from es.testing.cluster import SimulatedCluster
-from es.testing.faults import CALM
+from es.testing.fault_profile import CALM
 from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding

@@ -11,10 +11,10 @@ from es.replication.instant import ClockReading
 from es.replication.leading import PrimaryRole
 from es.replication.log_clock import LogClock
 from es.testing import mutants as kernel
-from es.testing.chain_mutants import CHAIN_MUTANTS
-from es.testing.leaving_mutants import LEAVING_MUTANTS
 from es.testing.mutants import Mutant
-from es.testing.silence_mutants import SILENCE_MUTANTS
+from es.testing.mutants.chain import CHAIN_MUTANTS
+from es.testing.mutants.shutdown import LEAVING_MUTANTS
+from es.testing.mutants.timeouts import SILENCE_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
 from projections.rooms import corrections, decide, inventory
 from projections.rooms.commands import Reserve

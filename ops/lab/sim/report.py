@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from es.testing.directed import DIRECTED
+from es.testing.directed_schedules import DIRECTED
 from ops.lab import outcome
 from ops.lab.outcome import CheckResult
 from ops.lab.sim.mutant_search import MutantResult

@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from es.testing.faults import RATES, FaultProfile
+from es.testing.fault_profile import RATES, FaultProfile
 from es.testing.mutants import applied
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, run_schedule

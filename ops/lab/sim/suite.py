@@ -7,16 +7,16 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from es.machine import Machine
-from es.testing import schedule
+from es.testing import random_schedule
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import Workload
 from es.testing.coverage import NOT_COVERED, FaultCoverage
-from es.testing.directed import DIRECTED
-from es.testing.faults import FaultProfile
-from es.testing.ledger import Ledger
-from es.testing.ledger_load import LedgerLoad
+from es.testing.directed_schedules import DIRECTED
+from es.testing.example_ledger import Ledger
+from es.testing.fault_profile import FaultProfile
+from es.testing.ledger_workload import LedgerLoad
 from es.testing.mutants import applied
-from es.testing.scenario import play
+from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
 from ops.lab.sim.faculties_load import FacultiesLoad
 from ops.lab.sim.mutants import MUTANTS
@@ -117,11 +117,11 @@ NOTHING = SuiteTotals(0, 0, 0, Counter(), NOT_COVERED, None)
 
 def run_schedule(
     one: SeededSchedule, trace: list[str] | None = None, struck: list[int] | None = None
-) -> schedule.ScheduleResult:
-    """Run one schedule. Exceptions from `es.testing.schedule.run` propagate."""
+) -> random_schedule.ScheduleResult:
+    """Run one schedule. Exceptions from `es.testing.random_schedule.run` propagate."""
     machines, load = LOADS[one.load]
     profile = FaultProfile.drawn(one.seed).calmed(one.calm)
-    return schedule.run(
+    return random_schedule.run(
         one.seed, machines, load(one.seed), profile=profile, trace=trace, without=one.without, draw=one.draw,
         struck=struck,
     )  # fmt: skip

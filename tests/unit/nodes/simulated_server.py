@@ -9,7 +9,7 @@ from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.testing.cluster import SimulatedCluster, SimulatedNode
-from es.testing.faults import CALM
+from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import FaultyCluster
 from ops.lab.sim.small_rooms import machine
 

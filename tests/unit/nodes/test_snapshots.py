@@ -21,7 +21,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable, catch_up
 from es.replication.fold import Fold
 from es.replication.instant import ClockReading
-from es.testing.ledger import Ledger
+from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals
 from nodes.keys.cluster_keys import rotate_keys

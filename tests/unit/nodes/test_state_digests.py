@@ -19,7 +19,7 @@ from structlog.testing import capture_logs
 from es.codec import LogEntry, encode_batch
 from es.replication.digests import SMALL_LOG_INTERVAL_US
 from es.replication.messages import Batches, Registered, StateDigest
-from es.testing.ledger import Credit, Ledger
+from es.testing.example_ledger import Credit, Ledger
 from nodes.replication.digests import process
 from nodes.replication.digests.server import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
 from tests.process.running_cluster import wait_for

@@ -37,7 +37,7 @@ from es.replication.messages import (
 )
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.ledger import Credit, Ledger, ReadTotal
+from es.testing.example_ledger import Credit, Ledger, ReadTotal
 
 CLUSTER = "test"
 A, B = Member("a", "a1"), Member("b", "b1")

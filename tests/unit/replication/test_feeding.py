@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from es.replication.effects import Committed
 from es.replication.messages import Batches
-from es.testing.ledger import Credit
+from es.testing.example_ledger import Credit
 from tests.unit.replication.driver import CLUSTER, B, Driver
 
 

@@ -14,7 +14,7 @@ from es.replication.instant import ClockReading
 from es.replication.log_clock import CLOCK_JUMP_US, LogClock
 from es.replication.messages import Batches, Beacon, Granted, Registered
 from es.replication.timing import SLOW, Timing
-from es.testing.ledger import Credit, Ledger
+from es.testing.example_ledger import Credit, Ledger
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
 

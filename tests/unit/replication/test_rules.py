@@ -29,7 +29,7 @@ from es.replication.messages import (
     unpack_register,
 )
 from es.replication.transitions import Role
-from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
+from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, WALL_US, A, B, Driver, credited, refused, register
 
 GRACE_MS = TIMING.grace_us / 1_000

@@ -28,7 +28,7 @@ from es.replication.messages import (
     RolledBack,
 )
 from es.replication.transitions import Role
-from es.testing.ledger import Credit, Credited, ReadTotal
+from es.testing.example_ledger import Credit, Credited, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, credited, register
 
 FAR = NUMBER_END - 1

@@ -11,7 +11,7 @@ from es.replication.instant import ClockReading
 from es.replication.messages import Beacon, Member, Register, Registered, members
 from es.replication.replica import Replica
 from es.replication.timing import Timing
-from es.testing.ledger import Ledger
+from es.testing.example_ledger import Ledger
 
 A, B = Member("a", "a1"), Member("b", "b1")
 LATER = ClockReading(10_000_000, 10_000_000)

@@ -9,14 +9,14 @@ import pytest
 from es.machine import Decision, ReadResult
 from es.replication.effects import WITNESS
 from es.replication.timing import Timing
-from es.testing import schedule
+from es.testing import random_schedule
 from es.testing.checker import InvariantChecker, InvariantViolation
 from es.testing.clock import SimulatedClock
 from es.testing.cluster import SimulatedCluster
-from es.testing.faults import CALM, FaultProfile
+from es.testing.example_ledger import Credit, Ledger, ReadTotal
+from es.testing.fault_profile import CALM, FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
-from es.testing.ledger import Credit, Ledger, ReadTotal
-from es.testing.ledger_load import LedgerLoad
+from es.testing.ledger_workload import LedgerLoad
 
 SEED = 3
 SECOND_US = 1_000_000
@@ -148,7 +148,7 @@ class WrongLedger(Ledger):
 @pytest.mark.parametrize("ledger", [LateLedger, WrongLedger])
 def test_a_sum_that_is_not_the_logs_is_found(ledger: type[Ledger]) -> None:
     with pytest.raises(InvariantViolation, match="I6"):
-        schedule.run(SEED, lambda: (ledger(),), LedgerLoad(SEED))
+        random_schedule.run(SEED, lambda: (ledger(),), LedgerLoad(SEED))
 
 
 @pytest.mark.parametrize(("copies", "needed", "holders"), [(1, 2, 2), (2, 1, 1), (3, 2, 2)])

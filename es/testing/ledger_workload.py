@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 from es.replication.effects import Refusal
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedCluster
-from es.testing.ledger import Credit, Credited, ReadTotal
-from es.testing.repeating_clients import RetryingClient, RetryingClients
+from es.testing.example_ledger import Credit, Credited, ReadTotal
+from es.testing.retrying_clients import RetryingClient, RetryingClients
 
 
 class ReadStart(NamedTuple):

@@ -38,9 +38,9 @@ from es.replication.effects import WITNESS, Refusal, SendAnswers
 from es.replication.messages import Beacon, CompareAndSwap, Message, Outdated, Prevote, Register, members
 from es.replication.timing import Timing
 from es.testing.cluster import CLUSTER_ID, SimulatedCluster, SimulatedNode
-from es.testing.faults import CALM
+from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
+from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import SOURCES, FaultyCluster
-from es.testing.ledger import Credit, Credited, Ledger, ReadTotal
 
 SEED = 1
 FOREVER_US = 1 << 50

@@ -1,7 +1,7 @@
 """Hand-written schedules for situations that random schedules rarely reach.
 
 In each one, a single protocol rule prevents a failure. The correct protocol passes them all, and the mutant that breaks
-the rule fails. See `es.testing.scenario` for the script syntax.
+the rule fails. See `es.testing.scripted_scenario` for the script syntax.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection
 from es.replication.effects import WITNESS
 from es.replication.transitions import Role
 from es.testing.cluster import PEER
-from es.testing.faults import FaultProfile
+from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import SOURCES, FaultyCluster
 
 SWITCHOVER, ORDERLY_END = LEAVING_KINDS = "switchover", "orderly end"

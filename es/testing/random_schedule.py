@@ -10,9 +10,9 @@ from es.machine import Machine
 from es.replication.timing import Timing
 from es.testing.cluster import Workload
 from es.testing.coverage import CoverageCluster, FaultCoverage
-from es.testing.faults import FaultProfile
+from es.testing.fault_injector import CALMING_US, FaultInjector
+from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
-from es.testing.injector import CALMING_US, FaultInjector
 
 COMMANDS_MIN = 100
 FAULTS_MIN = 3
