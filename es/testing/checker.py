@@ -1,20 +1,32 @@
-"""Check the replication invariants I1–I8 and rule R13 during a simulation. The application checks I9.
+"""Check the replication invariants I1–I8 and R13 against node behavior and client observations.
+
+Also checks that the log respects real-time order, and that rebuilding the witness's register from any set of disks
+loses no committed event (R10). I9 is checked by the application.
 
 The checker observes only effects, logs and replies. It raises at the first violation, which keeps the failing schedule
 as short as possible.
+
+If one request finished before another began, it must come earlier in the log. A reply from a deposed primary or from
+uncommitted state shows up as a sequence number that is too low.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from itertools import combinations
+from typing import NamedTuple
 
 from es.codec import Batch
 from es.log.base import EventLog
+from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.events import APPLICATION, OutageExtended, read
 from es.replication.fold import Fold
 from es.replication.history import check_history
+from es.replication.messages import Member, Register
 from es.replication.replica import Replica
+from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known
+from es.testing.disk import CorruptibleLog, SimulatedDisk
 
 
 class InvariantViolation(AssertionError):
@@ -178,3 +190,62 @@ class InvariantChecker:
             for machine in live.machines:
                 if fold.machines[machine].to_plain() != live.machines[machine].to_plain():
                     raise InvariantViolation("I8", f"the state of {name} is not the fold of its log")
+
+
+class RequestSpan(NamedTuple):
+    """A request's first send time and reply time, in µs on one clock, and the sequence number in its reply."""
+
+    began_us: int
+    ended_us: int
+    seq: int
+
+
+def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
+    """Return the spans whose `seq` is not above that of every span that ended before they began (I6), by start time."""
+    by_beginning = sorted(spans)
+    by_end = sorted(by_beginning, key=lambda span: span.ended_us)
+    highest_seq, ended, found = 0, 0, []
+    for span in by_beginning:
+        while by_end[ended].ended_us < span.began_us:
+            highest_seq = max(highest_seq, by_end[ended].seq)
+            ended += 1
+        if span.seq <= highest_seq:
+            found.append(span)
+    return found
+
+
+class RegisterRebuildChecker:
+    """Check R10 at every commit. The possible rebuilt registers are cached until a disk's stored records change."""
+
+    def __init__(self) -> None:
+        self._stored: list[tuple[str, bytes | None, bytes | None]] = []
+        self._leaders: list[tuple[Member, Register]] = []
+
+    def on_commit(self, disks: Sequence[SimulatedDisk], batch: Batch) -> None:
+        """Check that every server that could lead under a rebuilt register has the batch that just committed."""
+        intact = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
+        stored = [(log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact.values()]
+        if stored != self._stored:
+            self._stored, self._leaders = stored, _possible_leaders(dict(map(known_by, intact.values())))
+        for member, register in self._leaders:
+            if not intact[member].holds(batch):
+                after = f"rebuilding the register from epoch {register.epoch}"
+                raise InvariantViolation(
+                    "R10", f"after {after}, {member.node} may lead without committed seq {batch.last_seq}"
+                )
+
+
+def _possible_leaders(known: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
+    """Return (member, source register) for each server that could lead after a rebuild from any subset of disks."""
+    leaders: list[tuple[Member, Register]] = []
+    for size in range(1, len(known) + 1):
+        for subset in combinations(known, size):
+            disks = [known[member] for member in subset]
+            newest = newest_known(disks)
+            if newest is not None and may_have_changed(disks) <= set(subset):
+                leaders += ((member, newest) for member in newest.in_sync)
+    return leaders
+
+
+def _owner(log: CorruptibleLog) -> Member:
+    return Member(log.identity.node, log.identity.incarnation)

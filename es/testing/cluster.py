@@ -41,10 +41,9 @@ from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.replication.transitions import Role
 from es.replication.witness import SaveRegister, Witness, WitnessEffect
-from es.testing.checker import InvariantChecker, InvariantViolation
+from es.testing.checker import InvariantChecker, InvariantViolation, RegisterRebuildChecker
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.fault_profile import FaultProfile
-from es.testing.rebuilding import RegisterRebuildChecker
 from es.testing.world import SimulatedWorld, between
 
 CLUSTER_ID = "simulated"

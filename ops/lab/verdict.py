@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from es.replication import events as kernel
-from es.testing.real_time import stale
+from es.testing.checker import stale
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.observe import observe

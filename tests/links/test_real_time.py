@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from es.testing.real_time import RequestSpan, stale
+from es.testing.checker import RequestSpan, stale
 
 
 def test_requests_in_the_order_of_the_log_are_fine() -> None:

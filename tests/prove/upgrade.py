@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from es.testing.real_time import RequestSpan
+from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad

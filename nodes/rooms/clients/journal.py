@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import NamedTuple
 
-from es.testing.real_time import RequestSpan
+from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import Res
 from projections.rooms.checker import ObservedAllocation

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from es.testing.real_time import RequestSpan
+from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.running import RunningCluster, running_cluster

@@ -10,7 +10,7 @@ from enum import Enum
 from itertools import pairwise
 from typing import Any, Final
 
-from es.testing.real_time import RequestSpan
+from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.observe import observe, unreadiness

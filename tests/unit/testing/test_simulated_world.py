@@ -11,12 +11,12 @@ from es.replication.effects import WITNESS
 from es.replication.timing import Timing
 from es.testing import random_schedule
 from es.testing.checker import InvariantChecker, InvariantViolation
-from es.testing.clock import SimulatedClock
 from es.testing.cluster import SimulatedCluster
 from es.testing.example_ledger import Credit, Ledger, ReadTotal
 from es.testing.fault_profile import CALM, FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad
+from es.testing.world import SimulatedClock
 
 SEED = 3
 SECOND_US = 1_000_000
