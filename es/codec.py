@@ -20,7 +20,7 @@ import msgpack
 
 from es.errors import RemoteProtocolError
 from es.limits import BATCH_BYTES_MAX, BATCH_ENTRIES_MAX
-from es.unpacking import unpack_whole
+from es.safe_msgpack import unpack_whole
 
 FORMAT = 1
 GENESIS_HASH = bytes(32)

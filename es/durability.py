@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from es.descriptors import open_file
+from es.file_descriptors import open_file
 
 PROBE_FILE = ".probe"
 """Created and removed to test the journal. A crash in between leaves an empty file until the next probe."""

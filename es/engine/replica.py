@@ -25,13 +25,13 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from es.engine.leading import EnginePrimary
-from es.engine.reading import EngineBackup
+from es.engine.backup import EngineBackup
+from es.engine.primary import EnginePrimary
 from es.errors import RemoteProtocolError
 from es.log.base import EventLog
 from es.machine import Machine
+from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, members
 from es.replication.replica import Replica
 from es.replication.timing import Timing

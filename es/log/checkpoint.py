@@ -23,7 +23,7 @@ from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, EPOCH_MAX, NAME_CHARS_MAX, SEQ_MAX
 from es.log.base import EventLog, LogHead, NodeIdentity
 from es.log.signature import is_signature_of, signature_of
-from es.unpacking import unpack_whole
+from es.safe_msgpack import unpack_whole
 
 FORMAT = 1
 SIGNATURE_BYTES = 64

@@ -3,7 +3,7 @@
     <path>/data.mdb     batches   big-endian first_seq -> hash + batch bytes
                         meta      name -> hash + value: format, identity, head, commit_seq, writes, records
     <path>/lock.mdb     LMDB's reader table
-    <path>/last_write   number of durable writes (es.log.last_write)
+    <path>/last_write   number of durable writes (es.log.last_write_marker)
     <path>/holder.lock  the writer's lock and process id (es.log.directory_lock)
 
 py-lmdb 3 bundles LMDB 0.9 and 1.0, whose file formats are incompatible. Logs use 0.9 (`lib_version=0`).
@@ -38,13 +38,13 @@ import lmdb.verify
 import msgpack
 
 from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, stamp_of
-from es.descriptors import open_file
 from es.durability import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
+from es.file_descriptors import open_file
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain import DurableState, broken_link, head_of
+from es.log.chain_rules import DurableState, broken_link, head_of
 from es.log.directory_lock import DirectoryLock
-from es.log.last_write import LAST_WRITE_FILE, LastWriteMarker, last_write
+from es.log.last_write_marker import LAST_WRITE_FILE, LastWriteMarker, last_write
 
 FORMAT = b"1"
 DATA_FILE = "data.mdb"

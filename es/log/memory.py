@@ -8,7 +8,7 @@ from operator import attrgetter
 
 from es.codec import Batch
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain import DurableState, head_of
+from es.log.chain_rules import DurableState, head_of
 
 _first_seq = attrgetter("first_seq")
 

@@ -20,7 +20,7 @@ import msgpack
 
 from es.codec import Batch, Plain
 from es.log.base import EventLog
-from es.unpacking import unpack_whole
+from es.safe_msgpack import unpack_whole
 
 FORMAT = 1
 _DOMAIN = b"es snapshot\0"

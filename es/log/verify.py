@@ -20,7 +20,7 @@ from typing import Any
 from es.codec import Batch, is_canonical
 from es.errors import LogDamaged, LogError, LogInUse, LogMissing
 from es.log.base import EMPTY, LogHead
-from es.log.chain import broken_link, head_of
+from es.log.chain_rules import broken_link, head_of
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import DATA_FILE, LmdbLog, damage_in, structural_damage
 

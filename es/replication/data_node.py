@@ -11,15 +11,15 @@ from es.codec import Batch
 from es.limits import FED_EVENTS_PER_TURN, REPLAY_EVENTS_PER_TURN
 from es.log.base import EventLog, LogHead, LogWrite
 from es.machine import Machine
-from es.replication.chain import BatchChain
+from es.replication.batch_chain import BatchChain
+from es.replication.clock_reading import ClockReading
 from es.replication.digests import interval_us
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
-from es.replication.records import PROMISED as PROMISED
-from es.replication.records import PROPOSED as PROPOSED
-from es.replication.records import REGISTER as REGISTER
+from es.replication.record_names import PROMISED as PROMISED
+from es.replication.record_names import PROPOSED as PROPOSED
+from es.replication.record_names import REGISTER as REGISTER
 from es.replication.timing import Timing
 
 NodeWhy: TypeAlias = Literal[

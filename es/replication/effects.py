@@ -24,7 +24,7 @@ from typing import Any, NamedTuple, TypeAlias
 from es.codec import Batch
 from es.log.base import LogWrite
 from es.replication.messages import Beacon, Frame, Message
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 
 WITNESS = "\x00witness"
 """The witness's address in `SendMessage`. It is not a valid node name."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 
 CLOCK_JUMP_US = 1_000_000
 """A wall clock change of more than this, relative to the boot clock, is reported as a jump."""

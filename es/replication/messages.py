@@ -18,7 +18,7 @@ from es.codec import HASH_BYTES
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
 from es.limits import NAME_CHARS_MAX as NAME_CHARS_MAX
-from es.unpacking import unpack_whole
+from es.safe_msgpack import unpack_whole
 
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
 """The maximum length of a process run id, which consists of the node name and the start time on both clocks."""

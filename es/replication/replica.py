@@ -11,7 +11,7 @@ surrounding I/O code) carries out:
     effects = replica.tick(now)                                     # no later than `deadline(now)`
 
 This module dispatches messages and implements leader election: adopting registers, promising an epoch and claiming it
-(R5, R6). The roles are defined in transitions.py, the primary in leading.py and the backup in following.py.
+(R5, R6). The roles are defined in role_transitions.py, the primary in primary.py and the backup in backup.py.
 """
 
 from __future__ import annotations
@@ -22,12 +22,11 @@ from typing import Any, Final, NamedTuple
 from es.errors import RemoteProtocolError
 from es.log.base import EventLog
 from es.machine import Machine, UnknownEvent
+from es.replication.backup import BackupRole
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import Effect, Halt, Refusal, RoleChanged
 from es.replication.fold import Fold
-from es.replication.following import BackupRole
-from es.replication.instant import ClockReading
-from es.replication.leading import PrimaryRole
 from es.replication.messages import (
     Ack,
     Batches,
@@ -47,8 +46,9 @@ from es.replication.messages import (
     RolledBack,
     members,
 )
+from es.replication.primary import PrimaryRole
+from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
-from es.replication.transitions import TRANSITIONS, Role
 
 SECOND_REGISTER: Final = (
     "the witness has another register of epoch {epoch} than this node: it was put back from an older copy and granted "

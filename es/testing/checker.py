@@ -22,7 +22,7 @@ from es.log.base import EventLog
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.events import APPLICATION, OutageExtended, read
 from es.replication.fold import Fold
-from es.replication.history import check_history
+from es.replication.log_invariants import check_history
 from es.replication.messages import Member, Register
 from es.replication.replica import Replica
 from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known

@@ -38,8 +38,8 @@ from es.replication.messages import (
     unpack,
 )
 from es.replication.replica import Replica
+from es.replication.role_transitions import Role
 from es.replication.timing import Timing
-from es.replication.transitions import Role
 from es.replication.witness import SaveRegister, Witness, WitnessEffect
 from es.testing.checker import InvariantChecker, InvariantViolation, RegisterRebuildChecker
 from es.testing.disk import CorruptibleLog, SimulatedDisk

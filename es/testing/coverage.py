@@ -7,7 +7,7 @@ from itertools import product
 from typing import Any, NamedTuple
 
 from es.replication.effects import Halt, RoleChanged
-from es.replication.transitions import TRANSITIONS, Role
+from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.cluster import SimulatedNode
 from es.testing.fault_profile import DEFAULT
 from es.testing.faulty_cluster import FaultyCluster

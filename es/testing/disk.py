@@ -8,7 +8,7 @@ from collections import deque
 from es.codec import Batch, decode_batch, is_canonical
 from es.errors import RemoteProtocolError
 from es.log.base import EMPTY, LogWrite, NodeIdentity
-from es.log.chain import broken_link, head_of
+from es.log.chain_rules import broken_link, head_of
 from es.log.memory import MemoryLog
 
 

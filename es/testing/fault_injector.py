@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Collection
 
 from es.replication.effects import WITNESS
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from es.testing.cluster import PEER
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import SOURCES, FaultyCluster

@@ -11,8 +11,8 @@ from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
 from es.machine import Decision, Event, Machine, ReadResult, UnknownEvent
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, ClientAnswer, SendAnswers
-from es.replication.instant import ClockReading
 from es.replication.messages import Beacon, CompareAndSwap, Frame, Granted, Message, Register, Registered
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect

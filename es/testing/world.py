@@ -11,8 +11,8 @@ from collections.abc import Callable, Sequence
 from heapq import heappop, heappush
 from typing import Any
 
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS
-from es.replication.instant import ClockReading
 from es.testing.checker import InvariantViolation
 from es.testing.fault_profile import CALM, FaultProfile
 

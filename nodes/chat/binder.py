@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat.part import ChatService, ServiceContext
 from nodes.chat.principals import LOCKS, service_of
 from nodes.chat.reception import IncomingRequest

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 import zmq
 
-from es.descriptors import keep_reserve
+from es.file_descriptors import keep_reserve
 from nodes.chat import wire
 from nodes.chat.locks import WAIT_US
 from nodes.chat.principals import BINDER, KINDS, MANAGER

@@ -11,9 +11,9 @@ from functools import partial
 from typing import Any, Final
 
 from es.codec import Batch
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
-from es.replication.instant import ClockReading
-from es.replication.leading import PrimaryRole
+from es.replication.primary import PrimaryRole
 from nodes.chat.hub import SubscriptionHub
 from nodes.chat.lines import PeerConnections, forget
 from nodes.chat.metrics import HubMetrics

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from es.codec import Batch
+from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from nodes.chat.principals import ADVERTISER, USER
 from nodes.chat.recent_numbers import RecentNumbers
 from nodes.chat.wire import FOLLOWING, NOT_HERE, OK, QUORUM, Publish

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat.wire import question, said
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal

@@ -13,7 +13,7 @@ from prometheus_client.core import CounterMetricFamily
 from prometheus_client.metrics_core import Metric
 
 from es.errors import EsError
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat.lines import asked_us
 from nodes.chat.locks import LockAnswer, LockTable
 from nodes.chat.part import ChatService, ServiceContext

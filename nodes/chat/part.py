@@ -13,7 +13,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
 from nodes.chat.lines import PeerConnections
 from nodes.chat.reception import IncomingRequest, RequestValidator

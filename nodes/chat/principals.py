@@ -8,7 +8,7 @@ from __future__ import annotations
 from operator import not_
 from typing import Final
 
-from es.names import is_plain
+from es.name_validation import is_plain
 from nodes.keys.principals import NODES, PEOPLE, Kinds, Principal, PrincipalKind, is_person_name
 
 USER, CENSOR, ADVERTISER = "user", "censor", "advertiser"

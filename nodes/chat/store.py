@@ -10,7 +10,7 @@ from prometheus_client.core import HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 
 from es.log.directory_lock import DirectoryLock
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
 from nodes.chat.lines import forget
 from nodes.chat.messages_file import DatabaseWorker, Job, MessageDatabase, MessagePage, MessageRecord

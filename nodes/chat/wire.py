@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
-from es.names import TEXT_CHARS_MAX, is_name, is_plain
+from es.name_validation import TEXT_CHARS_MAX, is_name, is_plain
 from nodes.keys.principals import is_person_name
 from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
 from projections.chat.registry import (

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from es.limits import NAME_CHARS_MAX
-from es.names import ID_MAX, TEXT_CHARS_MAX, composed, is_plain, name_fault
+from es.name_validation import ID_MAX, TEXT_CHARS_MAX, composed, is_plain, name_fault
 from nodes.config.cluster import (
     APPLICATIONS,
     BASE_PORTS,

@@ -20,8 +20,8 @@ from nats.js.errors import NotFoundError
 from es.codec import prev_hash_of, stamp_of
 from es.engine.replica import EngineReplica
 from es.errors import RemoteProtocolError
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated, pack, sender_of, unpack
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.engine.stream import START, LogStream, StreamPosition

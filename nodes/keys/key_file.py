@@ -12,8 +12,8 @@ from pathlib import Path
 from stat import S_IMODE, S_ISREG
 from typing import Final
 
-from es.descriptors import open_file
 from es.errors import EsError
+from es.file_descriptors import open_file
 from nodes.config.text_encoding import decoded
 
 FILE_BYTES_MAX: Final = 4 << 10

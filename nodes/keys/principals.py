@@ -12,7 +12,7 @@ from operator import not_
 from typing import Final, NamedTuple, TypeAlias
 
 from es.limits import NAME_CHARS_MAX
-from es.names import is_name, is_plain
+from es.name_validation import is_name, is_plain
 
 _NAME_BYTES_MAX: Final = 200
 """Maximum encoded length of a name, which becomes part of a file name."""

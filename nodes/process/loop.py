@@ -25,7 +25,7 @@ from zmq.backend import zmq_poll
 
 from es.durability import DISK_REFUSES
 from es.errors import EsError
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.notify import Watchdog, notify
 

@@ -6,7 +6,7 @@ import os
 import socket
 from contextlib import suppress
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 
 SOCKET = os.environ.pop("NOTIFY_SOCKET", "")
 WATCHDOG_US = int(os.environ.pop("WATCHDOG_USEC", "0"))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from math import inf
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.logs import set_log_node
 from nodes.process.loop import Loop, LoopParticipant, Socket
 

@@ -15,9 +15,9 @@ from prometheus_client.registry import Collector
 from es.codec import Batch
 from es.log.snapshot import Projection
 from es.machine import Machine
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import SendAnswers
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from nodes.process.loop import Loop
 from nodes.transport.door import Listener

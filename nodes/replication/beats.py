@@ -11,7 +11,7 @@ import json
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from es.names import TEXT_CHARS_MAX
+from es.name_validation import TEXT_CHARS_MAX
 
 NODE_TOPIC: Final = b"NODE "
 ALIVE_TOPIC: Final = b"HB"

@@ -7,7 +7,7 @@ from functools import partial
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
 from nodes.replication.application import ApplicationFrontend

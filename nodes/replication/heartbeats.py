@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.names import TEXT_CHARS_MAX
-from es.replication.instant import ClockReading
+from es.name_validation import TEXT_CHARS_MAX
+from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
 from nodes.replication.beats import ServerHeartbeat, encode_alive_beat, encode_node_beat
 

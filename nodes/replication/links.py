@@ -15,8 +15,8 @@ from typing import Final
 import zmq
 
 from es.errors import RemoteProtocolError
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import (
     Ack,
     Batches,

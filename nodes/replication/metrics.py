@@ -15,11 +15,11 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged, SendAnswers
-from es.replication.instant import ClockReading
 from es.replication.replica import Replica
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, DISK_BOUNDS_US, FAILOVER_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
 from nodes.replication.recent_failovers import RecentFailovers

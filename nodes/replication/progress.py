@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
 from nodes.process.logs import READING, logger
 from nodes.process.notify import notify

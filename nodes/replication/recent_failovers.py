@@ -15,7 +15,7 @@ from prometheus_client.metrics_core import Metric
 
 from es.codec import Batch
 from es.replication import events
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
 
 FAILOVERS_MAX: Final = 32

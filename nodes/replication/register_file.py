@@ -10,9 +10,9 @@ from hashlib import sha256
 from pathlib import Path
 
 from es.codec import HASH_BYTES
-from es.descriptors import open_file
 from es.durability import flush_directory
 from es.errors import LogDamaged, LogError, LogWriteFailed
+from es.file_descriptors import open_file
 
 RECORD_BYTES_MAX = 64 << 10
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from es.errors import Halted
 from es.log.base import EventLog
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import (
     Committed,
     Effect,
@@ -28,10 +29,9 @@ from es.replication.effects import (
     SendAnswers,
     SendMessage,
 )
-from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Message, StateDigest
 from es.replication.replica import Replica
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals

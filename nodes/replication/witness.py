@@ -12,8 +12,8 @@ from prometheus_client.registry import Collector
 
 from es.errors import Halted, LogMissing, RemoteProtocolError, WrongCluster
 from es.log.directory_lock import DirectoryLock
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import Halt
-from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, pack, unpack, unpack_register
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.names import ID_MAX
+from es.name_validation import ID_MAX
 from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 

@@ -13,7 +13,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor

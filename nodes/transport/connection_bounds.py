@@ -15,8 +15,8 @@ from collections import OrderedDict
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
-from es.descriptors import RESERVED, keep_reserve
 from es.errors import EsError
+from es.file_descriptors import RESERVED, keep_reserve
 from nodes.process.logs import logger
 from nodes.transport import roles
 from nodes.transport.sockets import HANDSHAKE_IVL_MS

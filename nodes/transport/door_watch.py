@@ -9,7 +9,7 @@ from typing import NamedTuple, Protocol
 import zmq
 from zmq.backend import zmq_poll
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.loop import drain, read_clock
 from nodes.transport import refusals, tcp
 from nodes.transport.connection_bounds import ConnectionLimiter, ExcessConnection

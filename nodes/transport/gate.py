@@ -12,7 +12,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import PollRegistry, drain
 from nodes.transport.inbound_bounds import InboundLimiter

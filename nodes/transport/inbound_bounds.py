@@ -23,7 +23,7 @@ from typing import Final, NamedTuple, Protocol
 
 import zmq
 
-from es.descriptors import with_reserve
+from es.file_descriptors import with_reserve
 from nodes.transport import tcp
 from nodes.transport.sockets import Socket, bound_endpoint
 

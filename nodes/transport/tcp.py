@@ -11,7 +11,7 @@ import socket as tcp
 import struct
 from typing import Final
 
-from es.descriptors import with_reserve
+from es.file_descriptors import with_reserve
 
 UNKNOWN_ADDRESS: Final = "?"
 """Placeholder address for a peer that disconnected before its address was looked up."""

@@ -8,7 +8,7 @@ from typing import BinaryIO
 
 import click
 
-from es.names import composed
+from es.name_validation import composed
 from nodes.chat.caller import calling
 from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.chat.wire import ShowGroup, ShowUser

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 import click
 
 from es.limits import NAME_CHARS_MAX
-from es.names import composed, plain
+from es.name_validation import composed, plain
 from nodes.chat.caller import RequestFailed, Said, calling
 from nodes.chat.principals import MANAGER
 from nodes.keys.principals import is_person_name

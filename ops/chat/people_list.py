@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from es.names import composed, plain
+from es.name_validation import composed, plain
 from nodes.config.text_encoding import decoded
 from nodes.rooms.lists.cells import labels_in
 from nodes.rooms.lists.code_page import decoded_as_western

@@ -17,7 +17,7 @@ from es.codec import Batch
 from es.errors import LogDamaged
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
-from es.replication.history import BrokenRule, LogInvariantChecker
+from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.cluster.this_machine import is_here, log_elsewhere
 from ops.log.backup_directory import check_marker

@@ -9,7 +9,7 @@ from pathlib import Path
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
 from es.log.base import EMPTY, LogHead
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from ops.log.reader import committed
 from ops.terminal.exits import INTEGRITY, CommandExit

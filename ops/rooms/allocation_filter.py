@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from es.names import plain
+from es.name_validation import plain
 from ops.rooms.default_term import require_term
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, Command

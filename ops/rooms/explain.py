@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from es.names import plain
+from es.name_validation import plain
 from ops.log.longest import from_longest_log, log_options
 from ops.rooms.hours_words import when_in_words
 from ops.rooms.reasons import in_words, rooms_in_words

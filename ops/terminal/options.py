@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 import click
 from click.core import ParameterSource
 
-from es.names import TEXT_CHARS_MAX, composed, name_fault
+from es.name_validation import TEXT_CHARS_MAX, composed, name_fault
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
 from ops.cluster.directory import config_in_force

@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
-from es.names import composed
+from es.name_validation import composed
 from nodes.chat.principals import KINDS as MESSENGER_KINDS
 from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError

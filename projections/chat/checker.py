@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from es.codec import Batch
-from es.replication.history import BrokenRule
+from es.replication.log_invariants import BrokenRule
 from projections.chat.registry import NAME
 
 

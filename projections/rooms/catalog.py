@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
-from es.names import composed, is_name, name_fault
+from es.name_validation import composed, is_name, name_fault
 from projections.rooms.catalog_rows import PLAIN_FIELDS, CatalogRows, kept_rooms, plain_rows, rooms_of, rows_of
 from projections.rooms.catalog_rows import OwningFaculty as OwningFaculty
 from projections.rooms.catalog_rows import Room as Room

@@ -9,7 +9,7 @@ import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
-from es.names import is_name
+from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.capacity import QuotaRefusal, lack_for_list
 from projections.rooms.catalog import Catalog, CatalogInvalid

@@ -12,12 +12,12 @@ from functools import lru_cache
 from typing import Final
 from unicodedata import normalize
 
-from es.names import NAME_RULE as NAME_RULE
-from es.names import TEXT_CHARS_MAX as TEXT_CHARS_MAX
-from es.names import composed as composed
-from es.names import is_name as is_name
-from es.names import name_fault as name_fault
-from es.names import plain
+from es.name_validation import NAME_RULE as NAME_RULE
+from es.name_validation import TEXT_CHARS_MAX as TEXT_CHARS_MAX
+from es.name_validation import composed as composed
+from es.name_validation import is_name as is_name
+from es.name_validation import name_fault as name_fault
+from es.name_validation import plain
 
 _DASH: Final = re.compile(r" *[-\u2010-\u2015\u2212\u2e3a\u2e3b\u30a0] *")
 _LEADING_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from es.machine import Accepted, Decision, ReadResult
-from es.names import is_name
+from es.name_validation import is_name
 from projections.rooms import commands, events, outcome
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
 from projections.rooms.decide import bad_field_result, bad_name_result

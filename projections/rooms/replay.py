@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from es.codec import Batch, decode_batch, is_canonical
 from es.machine import UnknownEvent
 from es.replication.fold import Fold
-from es.replication.history import BrokenRule, LogInvariantChecker
+from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from projections.rooms.catalog import default_catalog
 from projections.rooms.checker import RoomsChecker
 from projections.rooms.chronicle import RequestHistory

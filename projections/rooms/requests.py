@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from es.names import plain
+from es.name_validation import plain
 from projections.rooms.chronicle import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
 from projections.rooms.fit import Requirements
 from projections.rooms.hours import Hours

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.chat.caller import RequestFailed, RpcClient
 from nodes.chat.hub import SubscriptionHub
 from nodes.chat.principals import LOCKS, MANAGER

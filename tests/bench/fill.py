@@ -18,7 +18,7 @@ import click
 
 from es.codec import Batch, BatchBuilder
 from es.log.base import EMPTY, LogHead, LogWrite
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from es.machine import Accepted
 from es.replication import events as kernel

@@ -16,8 +16,8 @@ from pathlib import Path
 from threading import Thread
 from typing import Any, Final, NamedTuple
 
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import SendAnswers
-from es.replication.instant import ClockReading
 from nodes.replication.metrics import KernelMetrics
 from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.server.metrics import ServerMetrics

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from es.codec import Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 
 IDENTITY = NodeIdentity(cluster_id="campus", node="a", incarnation="7f3e")
 

@@ -8,7 +8,7 @@ import pytest
 
 from es.codec import Batch, decode_batch
 from es.log.base import EMPTY, LogHead
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Member, Message, Outdated
 from tests.contract.chains import IDENTITY, chain, datas
 

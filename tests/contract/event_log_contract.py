@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from es.log.base import EMPTY, EventLog, LogWrite
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from tests.contract.chains import IDENTITY, chain, datas
 from tests.waiting import WITHIN_S
 

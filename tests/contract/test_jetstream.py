@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 from nats.js.api import StreamConfig
 
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import PublishFrame, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import ENGINE, Fetch, Frame, Message
 from nodes.config.cluster import ClusterConfig, ConfigError, one_host
 from nodes.config.engine import EngineConfig

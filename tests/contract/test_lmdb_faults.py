@@ -18,9 +18,9 @@ import pytest
 from es.codec import Batch, decode_batch
 from es.errors import LogDamaged, LogError, LogInUse, LogMissing, LogWriteFailed
 from es.log.base import LogWrite
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.directory_lock import LOCK_FILE
-from es.log.last_write import LAST_WRITE_FILE
+from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify
 from tests.contract.chains import IDENTITY, chain

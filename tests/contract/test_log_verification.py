@@ -17,8 +17,8 @@ import pytest
 from es.codec import Batch, decode_batch, is_canonical
 from es.errors import LogDamaged, LogError, LogMissing
 from es.log.base import EMPTY, LogWrite
-from es.log.chain import head_of
-from es.log.last_write import LAST_WRITE_FILE, last_write
+from es.log.chain_rules import head_of
+from es.log.last_write_marker import LAST_WRITE_FILE, last_write
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import LogDamage, _run, verify, verify_in_child
 from tests.contract.chains import IDENTITY, chain

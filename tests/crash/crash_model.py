@@ -25,8 +25,9 @@ class Pending(NamedTuple):
 
 class CrashPoint(NamedTuple):
     """A moment between two calls or within one: what is durable, what is pending (in the order written), the
-    number of the write acknowledged last, and the newest content of the file last_write (es.log.last_write), which
-    nothing flushes."""
+    number of the write acknowledged last, and the newest content of the file last_write (es.log.last_write_marker),
+    which nothing flushes.
+    """
 
     durable: bytes
     pending: tuple[Pending, ...]

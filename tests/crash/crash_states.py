@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from es.errors import LogDamaged
-from es.log.last_write import LAST_WRITE_FILE
+from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE
 from es.log.verify import verify
 from nodes.process.parent import die_with_parent

@@ -4,7 +4,7 @@
     harmless      all that can be read of it is what was written; the damage met bytes that nothing refers to
     rolled back   it is whole but ends at an earlier write. Nothing in the file itself can show that, for an
                   interrupted write leaves the same. While the number of the last durable write is there
-                  (es.log.last_write), this is a failure
+                  (es.log.last_write_marker), this is a failure
 
 One case in so many is tried without that number, as after a power cut: then a roll back is counted. Served is
 a failure always: a log that is opened and is not what was written.
@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from es.errors import LogDamaged, LogError, LogMissing
-from es.log.last_write import LAST_WRITE_FILE
+from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
 from ops.lab.outcome import CheckFailure, CheckResult

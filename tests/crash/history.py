@@ -15,7 +15,7 @@ from typing import NamedTuple
 from es.codec import Batch, LogEntry, encode_batch
 from es.errors import LogDamaged, LogError, LogMissing
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain import DurableState, head_of
+from es.log.chain_rules import DurableState, head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 

@@ -9,8 +9,8 @@ import pytest
 
 from es.errors import LogDamaged
 from es.log.base import LogWrite, NodeIdentity
-from es.log.chain import head_of
-from es.log.last_write import LAST_WRITE_FILE
+from es.log.chain_rules import head_of
+from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.effects import Halt, SendMessage

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.last_write import LAST_WRITE_FILE
+from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from tests.crash.damage import PAGE_BYTES
 from tests.crash.damaged_files import DETECTED, HARMLESS, ROLLED_BACK, SERVED, WRITES, judged

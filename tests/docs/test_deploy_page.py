@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from es.descriptors import RESERVED
+from es.file_descriptors import RESERVED
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms import principals
 from nodes.rooms.roles import PROGRAMS

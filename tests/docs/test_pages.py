@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.transitions import TRANSITIONS
+from es.replication.role_transitions import TRANSITIONS
 from nodes.rooms.wire.schema import FORBIDDEN, NOT_ACTIVE, STATUSES
 from projections.rooms import commands
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.rooms.clients.journal import ResultJournal
 from nodes.rooms.clients.sustained_load import RequestPacer
 

@@ -9,9 +9,9 @@ import sys
 from pathlib import Path
 from typing import Any, Final
 
-from es.names import is_name, is_plain
+from es.name_validation import is_name, is_plain
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
-from es.replication.instant import ClockReading
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys.cluster_keys import LOCAL, make_missing, nodes_of

@@ -7,7 +7,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from es.replication.sessions import SessionTable
+from es.replication.deduplication import SessionTable
 
 SCOPES = st.integers(0, 4)
 KEYS = st.binary(max_size=1)

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from es.codec import FORMAT, is_canonical
-from es.replication.history import check_history
+from es.replication.log_invariants import check_history
 from projections.rooms.checker import check_rooms
 from tests.replay.kept_logs import KEPT, first_features, kept, kinds_of, known_kinds, names, told
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop

@@ -15,8 +15,8 @@ from es.engine.replica import EngineReplica
 from es.replication import events
 from es.replication.effects import WITNESS, Halt, PublishFrame, RoleChanged, SendAnswers, SendMessage
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated
+from es.replication.role_transitions import Role
 from es.replication.timing import Timing
-from es.replication.transitions import Role
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedNode
 from es.testing.example_ledger import Ledger

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from es.engine.leading import EnginePrimary
-from es.engine.reading import EngineBackup
+from es.engine.backup import EngineBackup
+from es.engine.primary import EnginePrimary
 from es.engine.replica import EMPTY, EngineReplica
-from es.replication.leading import PrimaryRole
+from es.replication.primary import PrimaryRole
 from es.testing.checker import InvariantViolation
 from tests.simulation.engine_cluster import WITHIN_US, begun, run, run_forgetful
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from es import descriptors, durability
+from es import durability, file_descriptors
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
@@ -66,15 +66,15 @@ def test_without_a_reserve_the_error_is_told_and_another_error_is_not_tried_twic
 
     for error, times in ((errno.EMFILE, 2), (errno.ENOSPC, 1)):
         with pytest.raises(OSError, match=os.strerror(error)):
-            descriptors.with_reserve(partial(act, error))
+            file_descriptors.with_reserve(partial(act, error))
         assert tried.count(error) == times
 
 
 def test_the_soft_limit_is_raised_to_the_hard_one_but_for_the_reserve() -> None:
     before = resource.getrlimit(resource.RLIMIT_NOFILE)
     try:
-        soft = descriptors.keep_reserve()
+        soft = file_descriptors.keep_reserve()
         assert resource.getrlimit(resource.RLIMIT_NOFILE) == (soft, before[1])
-        assert soft + descriptors.RESERVED in (before[1], descriptors.DESCRIPTORS_MAX)
+        assert soft + file_descriptors.RESERVED in (before[1], file_descriptors.DESCRIPTORS_MAX)
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, before)

@@ -6,7 +6,7 @@ from unicodedata import category, is_normalized, normalize
 
 import pytest
 
-from es.names import composed, is_name, name_fault
+from es.name_validation import composed, is_name, name_fault
 from projections.rooms.fields import bad_name_reason
 from projections.rooms.limits import TEXT_CHARS_MAX
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from lockers import Lockers
 
-from es.names import is_name
+from es.name_validation import is_name
 from nodes.config.file import load
 from nodes.keys.principals import NODES, PEOPLE
 from nodes.replication import server

@@ -13,11 +13,10 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from es.replication import leading as leading_module
+from es.replication import primary
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import RoleChanged, SendAnswers
-from es.replication.instant import ClockReading
-from es.replication.leading import PeerProgress, PendingRead, PrimaryRole
 from es.replication.messages import (
     CompareAndSwap,
     Granted,
@@ -26,8 +25,9 @@ from es.replication.messages import (
     Register,
     members,
 )
+from es.replication.primary import PeerProgress, PendingRead, PrimaryRole
 from es.replication.replica import Replica
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from es.replication.witness import Witness, WitnessEffect
 
 
@@ -270,7 +270,7 @@ MUTANTS: dict[str, Mutant] = {
         "R1", "replies are sent once only the primary has flushed", ((PrimaryRole, "_advance", _answer_when_durable),)
     ),
     "commit before the own fsync": Mutant(
-        "R1", "the backup's acknowledgement alone commits", ((leading_module, "commit_point", _commit_point_of_peers),)
+        "R1", "the backup's acknowledgement alone commits", ((primary, "commit_point", _commit_point_of_peers),)
     ),
     "joining early": Mutant(
         "R4", "a backup joins the in-sync set before it has caught up",
@@ -317,7 +317,7 @@ MUTANTS: dict[str, Mutant] = {
         ((Replica, "_learn", _learn_and_remember), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
-        "R1", "a reply reports a copy that was never acknowledged", ((leading_module, "copies", _copies_on_both),)
+        "R1", "a reply reports a copy that was never acknowledged", ((primary, "copies", _copies_on_both),)
     ),
     "early duplicate answer": Mutant(
         "R1", "a retry is answered before the original request has committed",

@@ -6,13 +6,13 @@ See `es.testing.mutants` for how mutants are applied.
 from __future__ import annotations
 
 from es.codec import Batch
-from es.replication.chain import BatchChain
+from es.replication.backup import BackupRole
+from es.replication.batch_chain import BatchChain
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.fold import Fold
-from es.replication.following import BackupRole
-from es.replication.instant import ClockReading
-from es.replication.leading import PeerProgress, PrimaryRole
 from es.replication.messages import Ack, Beacon, Fetch, Member, Mismatch
+from es.replication.primary import PeerProgress, PrimaryRole
 from es.replication.replica import Replica
 from es.testing.mutants import Mutant
 

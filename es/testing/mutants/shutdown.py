@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from es.replication.instant import ClockReading
-from es.replication.leading import PrimaryRole
+from es.replication.clock_reading import ClockReading
 from es.replication.messages import Leaving, Message
+from es.replication.primary import PrimaryRole
 from es.replication.replica import Replica
 from es.replication.witness import Witness, WitnessEffect
 from es.testing.mutants import Mutant

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
+from es.replication.backup import BackupRole
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import EmitBeacon
-from es.replication.following import BackupRole
-from es.replication.instant import ClockReading
-from es.replication.leading import PrimaryRole
 from es.replication.messages import Beacon, BeaconAck, Granted, Member, Register
+from es.replication.primary import PrimaryRole
 from es.replication.replica import Replica
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from es.replication.witness import Witness
 from es.testing.faulty_cluster import FrozenLoopIteration
 from es.testing.mutants import Mutant

@@ -15,8 +15,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from es.descriptors import open_file
 from es.errors import RemoteProtocolError
+from es.file_descriptors import open_file
 from es.limits import CHECKPOINT_BYTES_MAX
 from es.log.checkpoint import SignedCheckpoint, decode, encode
 

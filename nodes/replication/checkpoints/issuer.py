@@ -14,10 +14,10 @@ from typing import Final
 from es.codec import Batch
 from es.errors import LogContradicted
 from es.log.base import EMPTY, EventLog, LogHead
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, contradiction, encode, is_signed_by, sign
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from es.log.checkpoint import SignedCheckpoint, encode
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Message
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.signing_keys import SigningKeys

@@ -12,10 +12,10 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from es.log.snapshot import SnapshotUnusable
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.digests import DigestComparer
 from es.replication.effects import SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import StateDigest
 from nodes.process.logs import logger
 from nodes.replication.digests.process import DigestFailed, DigestProcess

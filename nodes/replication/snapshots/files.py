@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from es.descriptors import open_file
+from es.file_descriptors import open_file
 from es.log.base import EventLog
 from es.log.snapshot import Projection, Snapshot, SnapshotUnusable, decode, encode, restore
 

@@ -13,14 +13,14 @@ from contextlib import suppress
 from threading import Thread
 from typing import Final
 
-from es.descriptors import with_reserve
 from es.errors import LogDamaged, LogError
+from es.file_descriptors import with_reserve
 from es.log.base import EventLog
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable
 from es.log.verify import verify_in_child
+from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger

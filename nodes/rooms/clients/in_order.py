@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop, drain
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.program_crowd import ASKS_MAX, SLACK_US, PendingRequest

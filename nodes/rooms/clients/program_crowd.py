@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms import principals

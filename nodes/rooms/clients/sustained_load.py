@@ -18,7 +18,7 @@ from uuid import uuid4
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.beats import NODE_TOPIC, decode_node_beat

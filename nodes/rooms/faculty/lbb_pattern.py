@@ -8,7 +8,7 @@ from typing import Final
 
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
 from nodes.rooms.faculty.shell import FacultyShell
 from nodes.rooms.faculty.uplinks import CONNECTIONS_MAX, PerRequestConnections

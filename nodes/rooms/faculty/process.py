@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from es.log.directory_lock import DirectoryLock
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
 from nodes.keys.followed_keys import AllowListWatcher
 from nodes.process.exporter import HttpExporter, registry_of

@@ -13,9 +13,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from es.descriptors import open_file
 from es.durability import flush_directory, naming
 from es.errors import EsError
+from es.file_descriptors import open_file
 from nodes.config.cluster import Programs
 from nodes.config.text_encoding import decoded
 from nodes.process.logs import logger

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.wire.schema import Receipt, Res
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve

@@ -6,7 +6,7 @@ import re
 from collections.abc import Container, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from es.names import composed
+from es.name_validation import composed
 from nodes.rooms.lists.cells import labels_in, mark_of, says_no, says_nothing, whole_number
 from nodes.rooms.lists.columns import (
     LABELS,

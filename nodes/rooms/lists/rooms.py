@@ -8,7 +8,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from es.names import TEXT_CHARS_MAX, composed, is_name
+from es.name_validation import TEXT_CHARS_MAX, composed, is_name
 from nodes.rooms.lists.cells import labels_in, says_nothing
 from nodes.rooms.lists.columns import (
     BUILDING,

@@ -7,7 +7,7 @@ from datetime import date
 from itertools import chain, count
 from typing import NamedTuple
 
-from es.names import composed
+from es.name_validation import composed
 from nodes.rooms.lists.columns import DAYS, FACULTY, FROM, HOURS, PASSED, SEATS
 from nodes.rooms.lists.hours import AmbiguousText
 from nodes.rooms.lists.listing import DetectedTable, find_listing

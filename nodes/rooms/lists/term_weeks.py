@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Final
 
-from es.names import plain
+from es.name_validation import plain
 from nodes.rooms.lists.cells import says_nothing
 from nodes.rooms.lists.columns import cell_at
 from nodes.rooms.lists.listing import DetectedTable

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from es.names import plain
+from es.name_validation import plain
 from nodes.rooms.lists.remarks import Diagnostic
 
 MONDAY, FRIDAY, SUNDAY = 0, 4, 6

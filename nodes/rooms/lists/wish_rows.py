@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import reduce
 from typing import NamedTuple
 
-from es.names import composed, name_fault
+from es.name_validation import composed, name_fault
 from nodes.rooms.lists.cells import labels_in
 from nodes.rooms.lists.columns import FACULTY, SEATS, cell_at
 from nodes.rooms.lists.faculties import FacultyResolver

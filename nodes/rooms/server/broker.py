@@ -21,8 +21,8 @@ from typing import Any, Final
 
 import zmq
 
-from es.descriptors import with_reserve
-from es.replication.instant import ClockReading
+from es.file_descriptors import with_reserve
+from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, drain
 from nodes.rooms.server.jobs import DECODE, ENCODE, READY, pack, unpack

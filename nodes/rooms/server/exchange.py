@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Iterator
 from functools import partial
 from typing import Any, Generic, Protocol, TypeAlias, TypeVar
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
 from nodes.rooms.server.jobs import tagged

@@ -10,7 +10,7 @@ import os
 import sys
 from typing import Any
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process import logs
 from nodes.process.loop import Loop, drain, run_process
 from nodes.process.parent import die_with_parent

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from es.codec import Batch
-from es.replication import leading as leading_module
-from es.replication.instant import ClockReading
+from es.replication import primary
+from es.replication.clock_reading import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
 from nodes.rooms.clients.program import RequestRetryState
@@ -105,6 +105,6 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
         ((RequestRetryState, "_in_doubt", _trust_refusal),)
     ),
     "replaced disk counted": Mutant(
-        "R1", "a receipt counts the copy of a disk that was replaced", ((leading_module, "copies", _copies_of_all),)
+        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "copies", _copies_of_all),)
     ),
 }  # fmt: skip

@@ -7,9 +7,9 @@ from typing import Any
 from es.codec import BatchBuilder
 from es.limits import DUE_EVENTS_PER_BATCH
 from es.machine import Decision, Event, ReadResult
-from es.replication.instant import ClockReading
-from es.replication.leading import PrimaryRole
+from es.replication.clock_reading import ClockReading
 from es.replication.log_clock import LogClock
+from es.replication.primary import PrimaryRole
 from es.testing import mutants as kernel
 from es.testing.mutants import Mutant
 from es.testing.mutants.chain import CHAIN_MUTANTS

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
-from es.names import plain
+from es.name_validation import plain
 from nodes.chat.caller import RequestFailed, Sockets
 from nodes.chat.messages_file import MessageRecord
 from nodes.chat.person import Advertiser, Censor, ChatEvent, User

@@ -13,7 +13,7 @@ from typing import Final
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
-from es.names import composed, plain
+from es.name_validation import composed, plain
 from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.names import plain
+from es.name_validation import plain
 from nodes.keys.principals import Principal
 from ops.web.chat.people import ChatUserSessions
 from ops.web.forms import form_of

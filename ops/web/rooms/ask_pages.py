@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.names import composed, name_fault
+from es.name_validation import composed, name_fault
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.lists.cells import labels_in

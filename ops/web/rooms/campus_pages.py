@@ -11,7 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from es.names import plain
+from es.name_validation import plain
 from ops.rooms.hours_words import duration_in_words, hours_in_words, unbroken
 from ops.rooms.reasons import in_words
 from ops.web.rooms.acts import corrections_of, operator_of

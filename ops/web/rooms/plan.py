@@ -13,7 +13,7 @@ from markupsafe import Markup
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from es.names import plain
+from es.name_validation import plain
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
 from ops.rooms.hours_words import hours_in_words

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.names import plain
+from es.name_validation import plain
 from ops.rooms.hours_words import duration_in_words
 from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from nodes.chat import hub as hub_module
 from nodes.chat.hub import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, SubscriptionHub
 from nodes.chat.recent_numbers import KEPT_MAX, RecentNumbers

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from es.names import composed, is_name
+from es.name_validation import composed, is_name
 from es.replication.timing import ORDERS
 from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
 from nodes.config.engine import EngineConfig

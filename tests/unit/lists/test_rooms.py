@@ -12,7 +12,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from es.names import composed, is_name
+from es.name_validation import composed, is_name
 from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.rooms import RoomImport, read_rooms
 from projections.rooms.catalog import Catalog, CatalogInvalid, Room, parse_rooms

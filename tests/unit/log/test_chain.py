@@ -4,7 +4,7 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, LogWrite
-from es.log.chain import DurableState, broken_link, extend, head_of
+from es.log.chain_rules import DurableState, broken_link, extend, head_of
 
 ENTRY = LogEntry(0, "rooms", "Reserved", 1, "faculty:3", "", None)
 HEAD = LogHead(seq=4, epoch=2, hash=b"h" * 32, ts_us=1_000)

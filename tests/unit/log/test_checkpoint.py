@@ -13,7 +13,7 @@ from es.codec import Batch, LogEntry, encode_batch
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, EPOCH_MAX, NAME_CHARS_MAX, SEQ_MAX
 from es.log.base import EMPTY, LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.checkpoint import (
     SIGNATURE_BYTES,
     Checkpoint,

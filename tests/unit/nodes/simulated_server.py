@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import Committed, SendAnswers
-from es.replication.instant import ClockReading
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.testing.cluster import SimulatedCluster, SimulatedNode

@@ -6,7 +6,7 @@ from collections import Counter, deque
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
 from nodes.transport import admission
 from nodes.transport.admission import (

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop
 from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, WorkerSlot
 from nodes.rooms.server.jobs import DECODED, READY, pack, unpack

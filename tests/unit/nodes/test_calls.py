@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret

@@ -10,11 +10,11 @@ import pytest
 from es.codec import Batch
 from es.errors import LogContradicted
 from es.log.base import LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.checkpoint import SignedCheckpoint, checkpoint_at, decode, encode, sign
 from es.log.memory import MemoryLog
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Member
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals

@@ -12,7 +12,7 @@ import pytest
 import zmq
 from structlog.testing import capture_logs
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop

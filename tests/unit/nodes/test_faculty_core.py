@@ -8,7 +8,7 @@ from typing import TypeVar
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.replication.beats import ServerHeartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty import past

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_registry import ProgramRegistry

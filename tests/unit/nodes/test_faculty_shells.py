@@ -14,7 +14,7 @@ from threading import Thread
 import pytest
 import zmq
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.process.loop import Loop, drain
 from nodes.replication.beats import ServerHeartbeat, encode_node_beat

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.replication.beats import ServerHeartbeat, decode_node_beat
 from nodes.replication.heartbeats import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert

@@ -10,11 +10,11 @@ from prometheus_client import CollectorRegistry
 
 from es.codec import BatchBuilder
 from es.replication import events
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged
-from es.replication.instant import ClockReading
-from es.replication.leading import InFlightBatch
-from es.replication.transitions import Role
+from es.replication.primary import InFlightBatch
+from es.replication.role_transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, Histogram
 from nodes.replication.metrics import KernelMetrics
 from nodes.replication.recent_failovers import EXPORTED_FOR_US, FAILOVERS_MAX, RecentFailovers

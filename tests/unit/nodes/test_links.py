@@ -10,8 +10,8 @@ import pytest
 import zmq
 
 from es.codec import GENESIS_HASH
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import EmitBeacon, SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import Ack, Beacon, Member, Message, Mismatch, Register, pack
 from nodes.config.cluster import one_host
 from nodes.keys import principals

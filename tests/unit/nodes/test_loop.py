@@ -15,7 +15,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from es.errors import LogWriteFailed
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.transport import sockets

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process import notify as notify_module
 from nodes.process.notify import Watchdog, notify
 

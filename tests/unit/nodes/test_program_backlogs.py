@@ -8,7 +8,7 @@ from itertools import count
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
 from nodes.replication.beats import ServerHeartbeat
 from nodes.rooms import wire

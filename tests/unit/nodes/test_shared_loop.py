@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from es.replication.instant import ClockReading
+from es.replication.clock_reading import ClockReading
 from nodes.process.logs import add_log_node
 from nodes.process.loop import Loop, read_clock
 from nodes.process.shared_loop import SharedLoopParticipant, SharedLoopView

@@ -16,11 +16,11 @@ import pytest
 
 from es.codec import LogEntry, encode_batch
 from es.log.base import EMPTY, LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable, catch_up
+from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.instant import ClockReading
 from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals

@@ -16,7 +16,7 @@ import pytest
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
 from es.log.base import LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent import die_with_parent
 from ops.log.follow import GONE_MAX_S, LogTailer

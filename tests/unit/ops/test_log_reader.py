@@ -16,7 +16,7 @@ import pytest
 
 from es.codec import Batch
 from es.log.base import LogWrite
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent import die_with_parent
 from ops.log.reader import held_by_all, opened

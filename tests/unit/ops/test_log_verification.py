@@ -12,7 +12,7 @@ import pytest
 
 from es.codec import Batch
 from es.log.base import LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
 from es.log.lmdb_log import LmdbLog
 from nodes.keys import principals

@@ -6,7 +6,7 @@ import asyncio
 import os
 from pathlib import Path
 
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from ops.cluster.directory import config_in_force
 from ops.web.rooms.proofs import ALTERED, DAMAGED, SIGNED, UNSHOWN, LogVerification, LogVerifier
 from tests.contract.chains import chain

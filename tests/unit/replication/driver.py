@@ -10,6 +10,7 @@ from es.codec import Batch, decode_batch
 from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.machine import Machine
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import (
     WITNESS,
     ClientAnswer,
@@ -21,7 +22,6 @@ from es.replication.effects import (
     SendAnswers,
     SendMessage,
 )
-from es.replication.instant import ClockReading
 from es.replication.messages import (
     Ack,
     Beacon,

@@ -7,9 +7,9 @@ import pytest
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
 from es.limits import FETCH_BATCHES_MAX
 from es.log.base import EMPTY, LogWrite, NodeIdentity
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.log.memory import MemoryLog
-from es.replication.chain import BatchChain
+from es.replication.batch_chain import BatchChain
 
 
 def make(first_seq: int, prev_hash: bytes, events: int = 1, epoch: int = 1, size: int = 0) -> Batch:
@@ -144,6 +144,6 @@ def test_a_slice_is_bounded_in_bytes_but_never_empty(monkeypatch: pytest.MonkeyP
     size = len(batches[0].data)
     chain = durable(batches)
     for limit, count in ((1, 1), (size, 1), (2 * size + 10, 2), (10 * size, 5)):
-        monkeypatch.setattr("es.replication.chain.FETCH_BYTES_MAX", limit)
+        monkeypatch.setattr("es.replication.batch_chain.FETCH_BYTES_MAX", limit)
         assert chain.slice_after(0) == tuple(batch.data for batch in batches[:count])
     assert chain.slice_after(5) == ()

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from es.replication.commit import commit_point, copies
+from es.replication.commit_point import commit_point, copies
 from es.replication.messages import Member
 
 ME, B, C = Member("a", "a1"), Member("b", "b1"), Member("c", "c1")

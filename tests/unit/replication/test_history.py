@@ -6,7 +6,7 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.replication.events import ACTOR, APPLICATION, EpochStarted
-from es.replication.history import check_history
+from es.replication.log_invariants import check_history
 
 
 def started(primary: str = "a", in_sync: tuple[str, ...] = ("a", "b")) -> LogEntry:

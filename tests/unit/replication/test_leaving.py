@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from es.replication.effects import WITNESS
 from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Leaving, Prevote
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refused
 

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from es.codec import BatchBuilder
+from es.replication.clock_reading import ClockReading
 from es.replication.events import APPLICATION, ClockAnomaly, EpochStarted, OutageExtended, read, record
-from es.replication.instant import ClockReading
 from es.replication.log_clock import CLOCK_JUMP_US, LogClock
 from es.replication.messages import Batches, Beacon, Granted, Registered
 from es.replication.timing import SLOW, Timing

@@ -16,9 +16,9 @@ from es.log.base import NodeIdentity
 from es.log.checkpoint import decode as decode_checkpoint
 from es.log.memory import MemoryLog
 from es.replication import messages
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import SendMessage
-from es.replication.instant import ClockReading
 from es.replication.messages import (
     LIFE_CHARS_MAX,
     NAME_CHARS_MAX,

@@ -10,7 +10,7 @@ from es.codec import BatchBuilder
 from es.machine import Event, UnknownEvent
 from es.replication.effects import Halt
 from es.replication.messages import Beacon, Frame, Granted, Registered
-from es.replication.transitions import TRANSITIONS, Role
+from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.example_ledger import Ledger
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 

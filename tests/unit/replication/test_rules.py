@@ -7,10 +7,10 @@ import pytest
 from es.codec import Batch, BatchBuilder, encode_batch
 from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
+from es.replication.backup import FOLLOWED_BATCHES_MAX
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import WITNESS, Halt
 from es.replication.events import EpochStarted, OutageExtended, read, record
-from es.replication.following import FOLLOWED_BATCHES_MAX
 from es.replication.messages import (
     Ack,
     Batches,
@@ -28,7 +28,7 @@ from es.replication.messages import (
     RolledBack,
     unpack_register,
 )
-from es.replication.transitions import Role
+from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, WALL_US, A, B, Driver, credited, refused, register
 

@@ -7,7 +7,6 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
 from es.replication.effects import WITNESS, Halt
-from es.replication.leading import DISKS_HEARD_MAX, MEMBERS_HEARD_MAX
 from es.replication.messages import (
     NUMBER_END,
     Ack,
@@ -27,7 +26,8 @@ from es.replication.messages import (
     Registered,
     RolledBack,
 )
-from es.replication.transitions import Role
+from es.replication.primary import DISKS_HEARD_MAX, MEMBERS_HEARD_MAX
+from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, credited, register
 

@@ -6,8 +6,8 @@ import pytest
 
 from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
+from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS
-from es.replication.instant import ClockReading
 from es.replication.messages import Beacon, Member, Register, Registered, members
 from es.replication.replica import Replica
 from es.replication.timing import Timing

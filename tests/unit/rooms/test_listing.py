@@ -9,7 +9,7 @@ import pytest
 
 from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, ReadResult
-from es.replication.history import BrokenRule
+from es.replication.log_invariants import BrokenRule
 from projections.rooms.allocation_history import AllocationHistory
 from projections.rooms.campus import RoomAssignment, RoomStatusQuery
 from projections.rooms.catalog import Catalog, default_catalog

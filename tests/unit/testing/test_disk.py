@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from es.codec import Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, LogWrite
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 from es.testing.disk import SimulatedDisk
 
 LIES_UNTIL_US = 1_000

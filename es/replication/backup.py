@@ -9,7 +9,7 @@ from es.codec import Batch, decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import STASH_FRAMES_MAX, TAIL_BATCHES_MAX
 from es.log.base import EMPTY, LogHead
-from es.log.chain import broken_link, head_of
+from es.log.chain_rules import broken_link, head_of
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
 from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch

@@ -28,11 +28,11 @@ from es.limits import (
 )
 from es.machine import Accepted, Event, Refused
 from es.replication import events
-from es.replication.commit import commit_point, copies
+from es.replication.clock_reading import ClockReading
+from es.replication.commit_point import commit_point, copies
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, EmitBeacon, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent, OutageExtended
-from es.replication.instant import ClockReading
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
     Ack,

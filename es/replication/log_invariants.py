@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from es.codec import Batch, LogEntry
 from es.log.base import EMPTY
-from es.log.chain import broken_link, head_of
+from es.log.chain_rules import broken_link, head_of
 from es.replication import events
 from es.replication.events import EpochStarted
 

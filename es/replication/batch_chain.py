@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from es.codec import GENESIS_HASH, Batch, BatchStamp
 from es.limits import FETCH_BATCHES_MAX, FETCH_BYTES_MAX
 from es.log.base import EMPTY, EventLog, LogHead
-from es.log.chain import head_of
+from es.log.chain_rules import head_of
 
 
 class BatchChain:

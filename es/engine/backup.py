@@ -9,9 +9,9 @@ from __future__ import annotations
 from es.codec import Batch, decode_batch
 from es.limits import TAIL_BATCHES_MAX
 from es.log.base import LogHead
+from es.replication.backup import BackupRole
 from es.replication.data_node import DataNode
 from es.replication.effects import PublishFrame
-from es.replication.following import BackupRole
 from es.replication.messages import ENGINE, Ack, Batches, Beacon, Fetch, Frame
 
 

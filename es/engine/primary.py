@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import Refusal
 from es.replication.events import ReadConfirmed
-from es.replication.instant import ClockReading
-from es.replication.leading import PendingRead, PrimaryRole
 from es.replication.messages import ENGINE
+from es.replication.primary import PendingRead, PrimaryRole
 
 
 class EnginePrimary(PrimaryRole):
