@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig, ConfigError
-from projections.rooms.catalog import Catalog, Room, default_catalog
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 
 if TYPE_CHECKING:
     from projections.rooms.machine import RoomsMachine

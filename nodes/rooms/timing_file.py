@@ -26,7 +26,7 @@ from zlib import crc32
 
 import msgpack
 
-from projections.rooms.timings import LatencySample, Measured, MeasuredResult
+from projections.rooms.history.latency import LatencySample, Measured, MeasuredResult
 
 FILE_NAME: Final = "timings"
 OLD_NAME: Final = "timings.old"

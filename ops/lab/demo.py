@@ -31,7 +31,7 @@ from ops.terminal.exits import INTEGRITY, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
-from projections.rooms.timings import FinalReply
+from projections.rooms.history.latency import FinalReply
 
 SETTLED_WITHIN_S = 10.0
 COUNTED = {"ACCEPTED": "accepted", "DENIED": "denied", "CANCELED": "canceled"}

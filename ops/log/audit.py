@@ -38,7 +38,7 @@ from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configura
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling
 from projections.chat.checker import MembershipChecker
-from projections.rooms.checker import Seen, check_rooms
+from projections.rooms.audit.checker import Seen, check_rooms
 
 VIOLATIONS_SHOWN_MAX = 20
 

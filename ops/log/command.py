@@ -23,7 +23,7 @@ from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows, print_timed_table
 from ops.terminal.streams import rest
-from projections.rooms.export import EventExporter, Row
+from projections.rooms.history.export import EventExporter, Row
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
 TAIL_EVENTS_MAX = 100_000

@@ -13,7 +13,7 @@ from ops.rooms.allocation_output import print_allocations, print_records, time_c
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
 from projections.rooms.allocation_history import AllocationHistory, TermSummary
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.history.store import RequestHistory
 
 TERM_COLUMNS = ("term", "state", "opened", "closed", "allocations", "classrooms", "labs")
 TERM_FIELDS = (

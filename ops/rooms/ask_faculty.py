@@ -10,7 +10,7 @@ from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity
-from projections.rooms.fit import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 
 ANSWER_SLACK_US: Final = 2_000_000
 """How much longer a program waits than its faculty's own timeout."""

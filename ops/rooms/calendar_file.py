@@ -9,11 +9,11 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Final
 
 from ops.terminal.output import printable
-from projections.rooms.chronicle import RequestHistory
-from projections.rooms.hours import DAYS, clock
-from projections.rooms.names import in_order
-from projections.rooms.use import Utilization
-from projections.rooms.week import Meeting
+from projections.rooms.domain.meeting_times import DAYS, clock
+from projections.rooms.domain.name_matching import in_order
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import Meeting
+from projections.rooms.queries.utilization import Utilization
 from projections.rooms.weeks import week_texts
 
 LINE_BYTES_MAX: Final = 75

@@ -11,7 +11,6 @@ import click
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.registrar import NoReply, ask_servers
 from nodes.rooms.lists.former import SupersededAllocation
-from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest, Res
 from nodes.transport.curve import security_of
@@ -20,7 +19,8 @@ from ops.rooms.stories import ROW_CHANGED
 from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.output import count, in_a_row, printable
 from projections.rooms.commands import RELEASED
-from projections.rooms.hours import hours_in_short
+from projections.rooms.domain.meeting_times import hours_in_short
+from projections.rooms.planning.preview import PreviewRow
 
 
 def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:

@@ -15,7 +15,7 @@ from ops.rooms.list_files import print_remarks, rooms_in
 from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
-from projections.rooms.catalog import LAB
+from projections.rooms.domain.catalog import LAB
 
 
 def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from ops.web.texts import Translations
-from projections.rooms.hours import DAYS, SLOT_MINUTES, Hours, by_times, weeks_in
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, by_times, weeks_in
 from projections.rooms.weeks import Weeks, week_texts
 
 _TO: Final = "\N{EN DASH}"

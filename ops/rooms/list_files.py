@@ -18,7 +18,7 @@ from ops.cluster.reference import faculty_names
 from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import columns_option, configuration, sheet_option
 from ops.terminal.output import count, print_table, printable
-from projections.rooms.catalog import CLASSROOM, KINDS, LAB, Room
+from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 _Read = TypeVar("_Read")

@@ -12,10 +12,10 @@ from ops.log.longest import from_longest_log, log_options
 from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.campus import RoomStatusQuery
-from projections.rooms.catalog import LAB
-from projections.rooms.chronicle import DENIED, RESULTS, RequestHistory
-from projections.rooms.names import KnownNames
+from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.name_matching import KnownNames
+from projections.rooms.history.store import DENIED, RESULTS, RequestHistory
+from projections.rooms.queries.room_status import RoomStatusQuery
 
 _Program = tuple[int, int]
 """A faculty id and a program id."""

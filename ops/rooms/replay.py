@@ -24,8 +24,8 @@ from ops.terminal.exits import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
 from ops.terminal.progress import progress
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.events import NAME as ROOMS
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
 
 CHUNK_EVENTS: Final = 1_000

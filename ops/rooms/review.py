@@ -16,9 +16,9 @@ from ops.rooms.slips import is_yes
 from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import in_a_row, printable
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Answer, Proposal, Reserve
-from projections.rooms.limits import HOLD_MS_MAX
+from projections.rooms.domain.limits import HOLD_MS_MAX
+from projections.rooms.history.store import RequestHistory
 
 
 def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> int:

@@ -14,12 +14,12 @@ from ops.rooms.default_term import config_of_log, default_term, require_term, te
 from ops.rooms.when import hours_typed
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.campus import CLOSED, FREE, RoomOccupant, RoomState, RoomStatusQuery
-from projections.rooms.catalog import SEATS_MAX, Room
-from projections.rooms.chronicle import RequestHistory
-from projections.rooms.hours import Hours, do_meet, hour_texts
-from projections.rooms.names import spelling
-from projections.rooms.requests import RequestLifecycle, RequestQuery
+from projections.rooms.domain.catalog import SEATS_MAX, Room
+from projections.rooms.domain.meeting_times import Hours, do_meet, hour_texts
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
+from projections.rooms.queries.room_status import CLOSED, FREE, RoomOccupant, RoomState, RoomStatusQuery
 
 COLUMNS = (
     "id", "kind", "building", "seats", "labels", "state", "faculty", "program", "transaction", "kept_for", "group",

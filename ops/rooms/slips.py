@@ -11,7 +11,7 @@ from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.terminal.output import printable
 from projections.rooms.commands import REPEATED, SIMILAR_NAME
-from projections.rooms.names import are_alike
+from projections.rooms.domain.name_matching import are_alike
 
 
 def is_yes(question: str, *, default: bool = False) -> bool:

@@ -7,9 +7,9 @@ from typing import Final, NamedTuple
 
 from ops.rooms.reasons import asked_in_words
 from ops.web.texts import Translations
-from projections.rooms.chronicle import CONFIRMED, DENIED, EXPIRED, REJECTED
-from projections.rooms.listing import SAMPLES_REPLACED
-from projections.rooms.requests import EndEvent, RequestLifecycle
+from projections.rooms.decisions.open_term import SAMPLES_REPLACED
+from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED
+from projections.rooms.queries.requests import EndEvent, RequestLifecycle
 
 ROW_CHANGED: Final = "its row in the list was changed"
 HOURS_CHANGED: Final = "its hours were changed"

@@ -13,8 +13,8 @@ from ops.rooms.default_term import default_term, require_term, term_option
 from ops.rooms.when import hours_typed
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, print_rows
-from projections.rooms.chronicle import RequestHistory
-from projections.rooms.use import Utilization, UtilizationQuery
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.utilization import Utilization, UtilizationQuery
 
 OF_ROOM: Final = ("building", "kind", "seats")
 

@@ -18,9 +18,9 @@ from ops.rooms.default_term import default_term, require_term, term_option
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from projections.rooms.chronicle import RequestHistory
-from projections.rooms.names import spelling
-from projections.rooms.week import Meeting, week_of
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import Meeting, week_of
 
 
 def _optional_room(command: Command) -> Command:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from projections.rooms.hours import Hours, hours_in_short
+from projections.rooms.domain.meeting_times import Hours, hours_in_short
 from projections.rooms.weeks import Weeks, week_texts, weeks_of
 
 

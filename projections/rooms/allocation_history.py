@@ -10,12 +10,12 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from projections.rooms import chronicle
-from projections.rooms.allocations import CLOSED, MOVED, RELEASED, Allocation
-from projections.rooms.chronicle import RESULTS, RequestHistory
-from projections.rooms.chronicle_records import MoveRecord
 from projections.rooms.events import faculty_actor
-from projections.rooms.policy import RoomSelection, corrected
+from projections.rooms.history import store
+from projections.rooms.history.records import MoveRecord
+from projections.rooms.history.store import RESULTS, RequestHistory
+from projections.rooms.policies.base import RoomSelection, corrected
+from projections.rooms.queries.allocations import CLOSED, MOVED, RELEASED, Allocation
 from projections.rooms.term_rooms import TermRooms
 
 ADDED: Final = "added"
@@ -152,7 +152,7 @@ class AllocationHistory:
 
     def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
-        history, released = self._history, RESULTS.index(chronicle.RELEASED)
+        history, released = self._history, RESULTS.index(store.RELEASED)
         totals = {}
         for name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
@@ -172,7 +172,7 @@ class AllocationHistory:
     def _rows(self) -> Mapping[str, Sequence[int]]:
         """The rows of all allocations by term, in order of confirmation. A hold that ended with its term is not one."""
         history, rows = self._history, defaultdict[str, list[int]](list)
-        confirmed, released, closed = map(RESULTS.index, (chronicle.CONFIRMED, chronicle.RELEASED, chronicle.CLOSED))
+        confirmed, released, closed = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
         for row, result in enumerate(history.result):
             if result in (confirmed, released) or (result == closed and history.answered[row] != history.ended[row]):
                 rows[history.wish_of(row).term].append(row)
@@ -227,7 +227,7 @@ class AllocationHistory:
         if len(stages) > 1:
             allocation.corrected = history.ts_us(stages[-1].seq)
         if ended_seq := history.ended[row]:
-            allocation.state = RELEASED if RESULTS[history.result[row]] == chronicle.RELEASED else CLOSED
+            allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
             allocation.ended = history.ts_us(ended_seq)
             allocation.ended_by, allocation.reason = self._cause(ended_seq)
         return allocation

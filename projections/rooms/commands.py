@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
 from projections.rooms.catalog_rows import Room
-from projections.rooms.fit import Requirements
+from projections.rooms.domain.requirements import Requirements
 
 ACCEPTED: Final = "ACCEPTED"
 DENIED: Final = "DENIED"

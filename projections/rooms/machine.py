@@ -8,14 +8,15 @@ from typing import Any
 
 from es.codec import Plain
 from es.machine import Decision, Event
-from projections.rooms import corrections, decide, listing, registrar, saved
-from projections.rooms.catalog import Catalog
 from projections.rooms.commands import Answer, CloseTerm, Correct, OpenTerm, RaiseAlert, Release, Reserve
-from projections.rooms.decide import DecisionSettings
+from projections.rooms.decisions import administration, corrections, open_term, reserve
+from projections.rooms.decisions.reserve import DecisionSettings
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.events import NAME as NAME
-from projections.rooms.inventory import Inventory
-from projections.rooms.limits import Quotas
-from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE
+from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
+from projections.rooms.state import snapshot
+from projections.rooms.state.inventory import Inventory
 
 HOLD_MS = 5_000
 """The default time after which an unanswered proposal expires (A9)."""
@@ -28,7 +29,7 @@ class RoomsMachine:
     """
 
     name = NAME
-    layout = saved.LAYOUT
+    layout = snapshot.LAYOUT
 
     def __init__(
         self,
@@ -53,19 +54,19 @@ class RoomsMachine:
         """Decide a `commands.Command` without modifying the state. Invalid values are refused, never raised."""
         match command:
             case Reserve():
-                return decide.reserve(self.inventory, self.settings, command, now_us)
+                return reserve.reserve(self.inventory, self.settings, command, now_us)
             case Answer():
-                return decide.answer(self.inventory, command, now_us)
+                return reserve.answer(self.inventory, command, now_us)
             case Release():
-                return registrar.release(self.inventory, command)
+                return administration.release(self.inventory, command)
             case CloseTerm():
-                return registrar.close_term(self.inventory, command)
+                return administration.close_term(self.inventory, command)
             case OpenTerm():
-                return listing.open_term(self.inventory, self.settings, command)
+                return open_term.open_term(self.inventory, self.settings, command)
             case Correct():
                 return corrections.correct(self.inventory, self.settings, command)
             case RaiseAlert():
-                return registrar.raise_alert(self.inventory, command)
+                return administration.raise_alert(self.inventory, command)
         raise AssertionError(f"not a command of the rooms application: {command!r}")
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
@@ -78,7 +79,7 @@ class RoomsMachine:
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
         """Return up to `events_max` Expired events for overdue holds, earliest deadline first (A9)."""
-        return [decide.expiry_of(hold) for hold in self.inventory.holds.due(now_us, events_max)]
+        return [reserve.expiry_of(hold) for hold in self.inventory.holds.due(now_us, events_max)]
 
     def extend(self, by_us: int) -> None:
         """Postpone all deadlines by `by_us` (R13)."""
@@ -86,8 +87,8 @@ class RoomsMachine:
 
     def to_plain(self) -> Plain:
         """Return the state as plain data. Equal histories produce equal data regardless of the hash seed (R14)."""
-        return saved.save(self.inventory)
+        return snapshot.save(self.inventory)
 
     def restore(self, plain: Any) -> None:
         """Replace the state with the output of `to_plain`."""
-        self.inventory = saved.load(plain)
+        self.inventory = snapshot.load(plain)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from itertools import accumulate
 
-from projections.rooms.best_fit import index_of, suited
-from projections.rooms.catalog import CLASSROOM, LAB, Catalog, positions_in
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
-from projections.rooms.fields import cut, term_reason
-from projections.rooms.fit import Requirements
-from projections.rooms.limits import TEXT_CHARS_MAX
-from projections.rooms.names import spelling
+from projections.rooms.decisions.validation import cut, term_reason
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, positions_in
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.policies.best_fit import index_of, suited
 
 
 def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Requirements) -> str | None:

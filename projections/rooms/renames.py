@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.name_matching import spelling
 
 _NUMBERS: Final = re.compile(r"\d+")
 _WORDS: Final = re.compile(r"[^\W_]+")

@@ -8,9 +8,9 @@ from es.codec import Batch, decode_batch, is_canonical
 from es.machine import UnknownEvent
 from es.replication.fold import Fold
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
-from projections.rooms.catalog import default_catalog
-from projections.rooms.checker import RoomsChecker
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.audit.checker import RoomsChecker
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 
 

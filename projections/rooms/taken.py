@@ -7,11 +7,11 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
-from projections.rooms.best_fit import index_of
-from projections.rooms.catalog import Catalog, positions_in
-from projections.rooms.chronicle import RequestDetails, RequestHistory, RoomHolder
-from projections.rooms.fit import ANY
-from projections.rooms.hours import Hours, do_meet, in_weeks, meetings
+from projections.rooms.domain.catalog import Catalog, positions_in
+from projections.rooms.domain.meeting_times import Hours, do_meet, in_weeks, meetings
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import RequestDetails, RequestHistory, RoomHolder
+from projections.rooms.policies.best_fit import index_of
 
 SHOWN_MAX: Final = 5
 

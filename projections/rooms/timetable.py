@@ -8,7 +8,7 @@ from functools import reduce
 from operator import or_
 
 from es.codec import Plain
-from projections.rooms.hours import SLOTS_A_WEEK, Hours, slots, weeks_in
+from projections.rooms.domain.meeting_times import SLOTS_A_WEEK, Hours, slots, weeks_in
 from projections.rooms.weeks import Weeks, each_week
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final, TypeAlias
 
-from projections.rooms.limits import WEEK_TEXTS_MAX, WEEKS_MAX
+from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 
 Weeks: TypeAlias = int
 """A bitmask of weeks: week 1 is 1, week 2 is 2, week 3 is 4. The value 0 means every week."""

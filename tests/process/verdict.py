@@ -8,9 +8,9 @@ from typing import Any
 
 from ops.log.audit import broken_rules
 from ops.log.reader import committed, opened
-from projections.rooms.checker import ObservedAllocation
-from projections.rooms.export import EventExporter
-from projections.rooms.identity import transaction_id_of
+from projections.rooms.audit.checker import ObservedAllocation
+from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.history.export import EventExporter
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.wire_client import Message
 

@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from projections.rooms.best_fit import available, best_fit, suited
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.fit import Requirements
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.no_such_room import no_such_room
+from projections.rooms.policies.best_fit import available, best_fit, suited
 from tests.unit.rooms.histories import LABELLED
 
 LABELS = st.sets(st.sampled_from(["proyector", "accesible", "pizarra"]), max_size=3).map(tuple)

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from es.machine import ReadResult
 from projections.rooms import commands
-from projections.rooms.checker import ObservedAllocation, check_rooms
+from projections.rooms.audit.checker import ObservedAllocation, check_rooms
 from projections.rooms.commands import Answer, Proposal, RaiseAlert, Release, Reserve, Result
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import COMMANDS, STEPS, machine, play

@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.policy import POLICIES, WHOLE_THEN_MOBILE, RoomSelection
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE, RoomSelection
 
 choose = POLICIES[WHOLE_THEN_MOBILE].choose
 

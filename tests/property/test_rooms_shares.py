@@ -8,9 +8,9 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Answer, CloseTerm, Proposal
-from projections.rooms.limits import Quotas
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 

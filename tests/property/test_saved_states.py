@@ -20,10 +20,10 @@ from projections.chat.registry import (
     Leave,
     RegistryCommand,
 )
-from projections.rooms.campus import RoomStatusQuery
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.requests import RequestQuery
+from projections.rooms.queries.requests import RequestQuery
+from projections.rooms.queries.room_status import RoomStatusQuery
 from tests.replay.kept_logs import history
 from tests.unit.rooms import histories, term_histories
 from tests.unit.rooms.driver import Driver, fold

@@ -13,7 +13,7 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.machine import Event
 from projections.rooms.commands import Answer, Reserve
-from projections.rooms.identity import transaction_id_of
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import RoomsMachine
 from tests.unit.replication.driver import CLUSTER, Driver
 from tests.unit.rooms.histories import HOLD_MS, LABELLED

@@ -14,8 +14,8 @@ from es.log.snapshot import state_digest
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
 from ops.rooms.allocation_filter import AllocationFilter
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Change, Correct, Reserve
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
 from tests.replay.live_history import LivePrimary
 from tests.unit.rooms.histories import LABELLED

@@ -8,7 +8,7 @@ import pytest
 
 from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
-from projections.rooms.checker import check_rooms
+from projections.rooms.audit.checker import check_rooms
 from tests.replay.kept_logs import KEPT, first_features, kept, kinds_of, known_kinds, names, told
 
 NOBODY = "by 'registrar'"

@@ -19,9 +19,9 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.reader import opened
 from ops.terminal.progress import FILE_INTERVAL_S, progress
 from projections.rooms import events
-from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import Change, Correct, OpenTerm, Release
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
 from tests.unit.rooms.driver import Driver

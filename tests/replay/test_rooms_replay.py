@@ -11,7 +11,7 @@ import msgpack
 from hypothesis import given, settings
 
 from es.codec import decode_batch
-from projections.rooms.export import EventExporter
+from projections.rooms.history.export import EventExporter
 from tests.unit.rooms.driver import fold, replays
 from tests.unit.rooms.histories import STEPS, machine, play
 from tests.waiting import WITHIN_S

@@ -8,7 +8,7 @@ import msgpack
 
 from es.log.snapshot import Projection, catch_up
 from es.replication.fold import Fold
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.history.store import RequestHistory
 from tests.replay.kept_logs import kept, rooms
 
 NEWEST = "rooms-weeks"

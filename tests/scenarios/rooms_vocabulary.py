@@ -6,8 +6,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from projections.rooms.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.machine import NAME, RoomsMachine
 
 CATALOG = Catalog.of(

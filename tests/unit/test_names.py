@@ -7,8 +7,8 @@ from unicodedata import category, is_normalized, normalize
 import pytest
 
 from es.name_validation import composed, is_name, name_fault
-from projections.rooms.fields import bad_name_reason
-from projections.rooms.limits import TEXT_CHARS_MAX
+from projections.rooms.decisions.validation import bad_name_reason
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
 
 RULE = "must be 1 to 200 printable characters without a space at either end"
 COMPOSED = "must be composed (Unicode NFC), so that identical-looking names have the same spelling"

@@ -16,7 +16,7 @@ from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
 from ops.log.reader import committed, opened
 from ops.web.command import new_link
-from projections.rooms.catalog import default_catalog
+from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.ops.test_log_verification import keep, own_history, signed, store

@@ -14,8 +14,8 @@ from es.log.lmdb_log import LmdbLog
 from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
 from ops.web.command import new_link
-from projections.rooms.catalog import parse_rooms
-from projections.rooms.limits import ROOMS_MAX
+from projections.rooms.domain.catalog import parse_rooms
+from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario
 from tests.unit.rooms.driver import Driver

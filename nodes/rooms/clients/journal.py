@@ -8,7 +8,7 @@ from typing import NamedTuple
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import Res
-from projections.rooms.checker import ObservedAllocation
+from projections.rooms.audit.checker import ObservedAllocation
 from projections.rooms.commands import ACCEPTED, INVALID
 
 

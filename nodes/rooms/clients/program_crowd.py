@@ -22,7 +22,7 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, Socket, SocketSecurity
 from projections.rooms.commands import LIMIT_REACHED, UNAVAILABLE
-from projections.rooms.timings import DEFINITE, FinalReply
+from projections.rooms.history.latency import DEFINITE, FinalReply
 
 ASKS_MAX: Final = 3
 SLACK_US: Final = 2_000_000

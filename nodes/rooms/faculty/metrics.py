@@ -15,7 +15,7 @@ from nodes.process.histogram import FAILOVER_BOUNDS_US, LEG_BOUNDS_US, Histogram
 from nodes.replication.metrics import ignored_family
 from nodes.rooms.faculty.core import FacultyCore
 from nodes.rooms.faculty.effects import OUTAGE_PHASES
-from projections.rooms.timings import LEGS
+from projections.rooms.history.latency import LEGS
 
 
 class FacultyMetrics(Collector):

@@ -19,8 +19,8 @@ from es.file_descriptors import open_file
 from nodes.config.cluster import Programs
 from nodes.config.text_encoding import decoded
 from nodes.process.logs import logger
-from projections.rooms.limits import ID_MAX, TEXT_CHARS_MAX
-from projections.rooms.names import are_alike
+from projections.rooms.domain.limits import ID_MAX, TEXT_CHARS_MAX
+from projections.rooms.domain.name_matching import are_alike
 
 FILE_NAME = "programs.json"
 

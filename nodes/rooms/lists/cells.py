@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from nodes.rooms.lists.words import word_set
-from projections.rooms.names import spelling
+from projections.rooms.domain.name_matching import spelling
 
 _NUMBER: Final = re.compile(r"([0-9]{1,6})([.,]0{1,2})?")
 _PLACEHOLDERS: Final = frozenset(("", "-", "?", "n/a", "na", "n.a.", "s/d", "nd", "n/d"))

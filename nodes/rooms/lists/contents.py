@@ -27,8 +27,8 @@ from nodes.rooms.lists.hours import is_time, most_say_when
 from nodes.rooms.lists.kinds import is_plain_kind, kind_of
 from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.weekdays import are_days
-from projections.rooms.catalog import CLASSROOM
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import CLASSROOM
+from projections.rooms.domain.name_matching import spelling
 
 _ROOM_COUNT_MAX: Final = 10
 """Requests rarely ask for more rooms than this, so larger numbers are taken as seat counts."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from nodes.rooms.lists.cells import labels_in
-from projections.rooms.names import spelling
+from projections.rooms.domain.name_matching import spelling
 
 _PREFIX: Final = re.compile(
     r"^(?:facultad|faculty|faculdade|fakultat|escuela|school|faculte|facolta|facultat)(?: (?:de|des|of|fur|da|do|di))? "

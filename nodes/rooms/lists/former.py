@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from projections.rooms.fit import ANY, Requirements
-from projections.rooms.hours import Hours, do_meet
-from projections.rooms.identity import transaction_id_of
-from projections.rooms.inventory import Inventory
-from projections.rooms.term import Term, TransactionKey
+from projections.rooms.domain.meeting_times import Hours, do_meet
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.term import Term, TransactionKey
 
 Group: TypeAlias = tuple[int, int | None, str]
 """A section, identified by faculty id, program id and section name."""

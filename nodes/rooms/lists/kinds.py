@@ -7,8 +7,8 @@ from difflib import get_close_matches
 from typing import Final
 
 from nodes.rooms.lists.words import word_set, words_in
-from projections.rooms.catalog import CLASSROOM, LAB
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.domain.name_matching import spelling
 
 LEFT_OUT: Final = "-"
 

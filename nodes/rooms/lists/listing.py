@@ -23,7 +23,7 @@ from nodes.rooms.lists.columns import (
 from nodes.rooms.lists.contents import first_full, proposed_columns, title_row
 from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.rooms.lists.tables import DecodedFile, Row, Table, check_length
-from projections.rooms.names import spelling
+from projections.rooms.domain.name_matching import spelling
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 

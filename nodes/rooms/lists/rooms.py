@@ -26,9 +26,9 @@ from nodes.rooms.lists.kinds import LEFT_OUT, is_plain_kind, kind_of, meant_by
 from nodes.rooms.lists.listing import DetectedTable, find_listing
 from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.rooms.lists.tables import Row, read_source
-from projections.rooms.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
-from projections.rooms.limits import LABELS_MAX
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
+from projections.rooms.domain.limits import LABELS_MAX
+from projections.rooms.domain.name_matching import spelling
 
 NO_BUILDING: Final = "Campus"
 """The building assigned to all rooms if the file names no buildings."""

@@ -26,7 +26,7 @@ from nodes.rooms.lists.wish_columns import (
     WEEKS,
 )
 from nodes.rooms.lists.words import words_in
-from projections.rooms.hours import Hours
+from projections.rooms.domain.meeting_times import Hours
 
 _DIGIT: Final = re.compile(r"\d")
 _DAY_NAMES: Final = frozenset(" ".join(NAMES).split())

@@ -14,9 +14,9 @@ from nodes.rooms.lists.listing import DetectedTable
 from nodes.rooms.lists.remarks import Diagnostics
 from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.wish_columns import CLASSROOMS, CODE, LABS, NEEDS, PREFERENCES, PROGRAM, names_codes
-from projections.rooms.catalog import SEATS_MAX
-from projections.rooms.fit import ANY, Requirements
-from projections.rooms.limits import ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.requirements import ANY, Requirements
 
 
 class ParsedRequestRow(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from projections.rooms.names import spelling
+from projections.rooms.domain.name_matching import spelling
 
 _WORD: Final = re.compile(r"[^\W_]+")
 _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")

@@ -28,9 +28,9 @@ from projections.rooms.commands import (
     NOT_ENOUGH_ROOMS,
     UNAVAILABLE,
 )
+from projections.rooms.history.latency import Measured
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.term import Occupancy, Term
-from projections.rooms.timings import Measured
+from projections.rooms.state.term import Occupancy, Term
 
 OVERLOAD: Final = "OVERLOAD"
 """Code of the alert that this server raises when it refuses too many requests."""

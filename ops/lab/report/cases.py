@@ -27,9 +27,9 @@ from ops.lab.verdict import at_rest
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import committed, opened
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.export import EventExporter
-from projections.rooms.identity import request_id_of
-from projections.rooms.timings import DEFINITE, FinalReply, RequestTimings, key_of
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.latency import DEFINITE, FinalReply, RequestTimings, key_of
 
 SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02

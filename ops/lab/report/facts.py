@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from es.durability import naming
 from ops.cluster.directory import write_whole
-from projections.rooms.timings import FinalReply
+from projections.rooms.history.latency import FinalReply
 
 RUN_FILE: Final = "run.json"
 PROGRAMS_FILE: Final = "programs.csv"

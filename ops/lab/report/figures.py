@@ -12,7 +12,7 @@ from ops.lab.report.facts import LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
-from projections.rooms.timings import RequestLatency, RequestTimings
+from projections.rooms.history.latency import RequestLatency, RequestTimings
 
 Plain = dict[str, Any]
 

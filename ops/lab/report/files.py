@@ -14,7 +14,7 @@ from ops.lab.report import tables
 from ops.lab.report.page import page
 from ops.lab.report.words import words_of
 from ops.terminal.output import write_csv
-from projections.rooms.timings import COLUMNS, RequestTimings
+from projections.rooms.history.latency import COLUMNS, RequestTimings
 
 PAGE, FIGURES = "report.html", "report.json"
 TABLE3, LEGS, USAGE, REQUESTS = "table3.csv", "legs.csv", "usage.csv", "requests.csv"

@@ -11,7 +11,7 @@ from nodes.rooms.clients.program_crowd import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.lab.report.facts import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
 from ops.lab.report.stage import LoadDriver
-from projections.rooms.timings import FinalReply
+from projections.rooms.history.latency import FinalReply
 
 FACULTIES: Final = 5
 """The number of faculties per pattern, and of programs per faculty."""

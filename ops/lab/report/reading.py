@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.timing_file import read_timings
 from ops.cluster.directory import write_whole
 from ops.log.reader import committed, furthest, logs_here, opened
-from projections.rooms.timings import FACULTY, SERVER, FinalReply, LatencySource, RequestTimings
+from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencySource, RequestTimings
 
 TIMINGS_FILE: Final = "timings.json"
 

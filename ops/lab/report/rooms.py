@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from es.machine import Event
 from ops.log.reader import committed, opened
-from projections.rooms.inventory import Inventory
 from projections.rooms.machine import NAME
+from projections.rooms.state.inventory import Inventory
 
 TERMS_SHOWN: Final = 8
 

@@ -31,7 +31,7 @@ from ops.lab.report.stage import LoadDriver, opened_stage
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.usage import UsageSampler
 from ops.lab.scratch import free_base_port
-from projections.rooms.timings import DEFINITE
+from projections.rooms.history.latency import DEFINITE
 
 FACULTIES = 2 * performance.FACULTIES
 

@@ -18,7 +18,7 @@ from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.observe import observe, unreadiness
 from ops.cluster.running import RunningCluster
 from ops.terminal.exits import UNREACHABLE, CommandExit
-from projections.rooms.timings import FinalReply
+from projections.rooms.history.latency import FinalReply
 
 HEALED_WITHIN_S: Final = 30.0
 TERM_REQUESTS: Final = 40

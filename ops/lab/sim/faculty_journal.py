@@ -9,9 +9,9 @@ from es.testing.checker import InvariantViolation
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
 from ops.lab.sim.journal import ClientJournal
 from projections.rooms import commands, events
-from projections.rooms.checker import Transaction
+from projections.rooms.audit.checker import Transaction
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
-from projections.rooms.identity import transaction_id_of
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
 
 Asked: TypeAlias = tuple[Transaction, ProgramRequest]

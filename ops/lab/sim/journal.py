@@ -7,7 +7,7 @@ from typing import Any
 from es.log.base import EventLog
 from es.testing.checker import InvariantChecker, InvariantViolation
 from projections.rooms import commands, events
-from projections.rooms.checker import EVENTS_OF_ENDINGS, ObservedAllocation, Transaction, check_rooms
+from projections.rooms.audit.checker import EVENTS_OF_ENDINGS, ObservedAllocation, Transaction, check_rooms
 from projections.rooms.commands import (
     Answer,
     CloseTerm,
@@ -20,7 +20,7 @@ from projections.rooms.commands import (
     TermChangeResult,
     TermResult,
 )
-from projections.rooms.identity import transaction_id_of
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
 
 ENDINGS = {

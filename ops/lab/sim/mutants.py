@@ -16,15 +16,16 @@ from es.testing.mutants.chain import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
-from projections.rooms import corrections, decide, inventory
 from projections.rooms.commands import Reserve
-from projections.rooms.holds import Holds
-from projections.rooms.hours import Hours
-from projections.rooms.identity import act_key, request_id_of
-from projections.rooms.inventory import Inventory
+from projections.rooms.decisions import corrections, reserve
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.transaction_ids import act_key, request_id_of
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.outcome import TermOperation, TransactionOutcome, pack_act
-from projections.rooms.term import RoomSet, Term
+from projections.rooms.state import inventory
+from projections.rooms.state.holds import Holds
+from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.outcomes import TermOperation, TransactionOutcome, pack_act
+from projections.rooms.state.term import RoomSet, Term
 from projections.rooms.timetable import Timetable
 
 _decide = RoomsMachine.decide
@@ -39,7 +40,7 @@ def _expire_silently(self: PrimaryRole, batch: BatchBuilder) -> None:
 
 def _decide_again(self: RoomsMachine, command: Any, now_us: int) -> Decision:
     if isinstance(command, Reserve) and command.term not in self.inventory.closed_terms:
-        return decide._propose(self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us)
+        return reserve._propose(self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us)
     return _decide(self, command, now_us)
 
 
@@ -97,7 +98,7 @@ def _extend_nothing(self: Holds, by_us: int) -> None:
 
 
 def _repeat_without_compare(state: Inventory, command: Reserve, kept: TransactionOutcome) -> Decision:
-    return ReadResult(decide._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
+    return ReadResult(reserve._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
 
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
@@ -107,7 +108,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(
         "A10", "a different request with a known id gets the original request's result",
-        ((decide, "_repeat_finished", _repeat_without_compare),),
+        ((reserve, "_repeat_finished", _repeat_without_compare),),
     ),
     "mobile lab counted twice": Mutant(
         "A14", "a classroom lent as a lab stays free as a classroom",

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from es.testing.cluster import SimulatedCluster
-from projections.rooms.catalog import CLASSROOM, LAB, Catalog, Room
-from projections.rooms.limits import Quotas
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.machine import RoomsMachine
 
 HOLD_MS = 800

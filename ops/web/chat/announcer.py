@@ -30,7 +30,7 @@ from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
 from ops.web.texts import LANGUAGES, Translations, texts_of
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
-from projections.rooms.log_view import LogEvent
+from projections.rooms.queries.event_log import LogEvent
 
 TOLD: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
 LATE_MAX: Final = 100

@@ -15,10 +15,10 @@ from ops.terminal.time_zone import local
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
 from ops.web.texts import Translations
-from projections.rooms.catalog import Room
-from projections.rooms.hours import DAYS, SLOT_MINUTES
-from projections.rooms.names import in_order
-from projections.rooms.week import Meeting, week_of
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.name_matching import in_order
+from projections.rooms.queries.timetable import Meeting, week_of
 
 SHARE: Final = 10
 """Reloading the meetings may take at most 1/SHARE of the elapsed time."""

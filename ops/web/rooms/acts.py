@@ -19,11 +19,11 @@ from ops.rooms.ask_faculty import ask_faculty
 from ops.web.people import SignedInUser
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomCell
-from projections.rooms.campus import CLOSED, FREE, SHARED, TAKEN
-from projections.rooms.chronicle import CONFIRMED
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve
-from projections.rooms.limits import CHANGES_MAX
-from projections.rooms.requests import RequestLifecycle
+from projections.rooms.domain.limits import CHANGES_MAX
+from projections.rooms.history.store import CONFIRMED
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
 
 AT_ONCE: Final = 32
 PATIENCE_S: Final = 1.0

@@ -31,12 +31,12 @@ from ops.web.rooms.refusals import in_words
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.catalog import SEATS_MAX
-from projections.rooms.chronicle import HELD
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Reserve
-from projections.rooms.fit import ANY, Requirements
-from projections.rooms.hours import Hours, hour_texts, in_weeks
-from projections.rooms.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.meeting_times import Hours, hour_texts, in_weeks
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.history.store import HELD
 from projections.rooms.weeks import Weeks, weeks_of
 
 PATH: Final = "/pedir"

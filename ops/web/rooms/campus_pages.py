@@ -32,9 +32,9 @@ from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from ops.web.texts import Translations
-from projections.rooms.hours import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
-from projections.rooms.reasons import reason_of
-from projections.rooms.requests import RequestLifecycle
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
+from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.requests import RequestLifecycle
 
 
 class RoomDetail(NamedTuple):

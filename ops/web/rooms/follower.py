@@ -20,10 +20,10 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.news import LogUpdate, news_of
 from ops.terminal.exits import CommandExit
-from projections.rooms.campus import RoomStatusQuery
-from projections.rooms.chronicle import RequestHistory
-from projections.rooms.log_view import EventLogQuery
-from projections.rooms.requests import RequestQuery
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.event_log import EventLogQuery
+from projections.rooms.queries.requests import RequestQuery
+from projections.rooms.queries.room_status import RoomStatusQuery
 
 FRESH_S: Final = 1.5
 """The read model counts as stale after this long without an update.

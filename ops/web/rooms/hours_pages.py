@@ -24,7 +24,7 @@ from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.requests import RequestLifecycle
+from projections.rooms.queries.requests import RequestLifecycle
 
 
 def routes(config: ClusterConfig, follower: LogFollower, uploads: Uploads[ImportJob]) -> list[BaseRoute]:

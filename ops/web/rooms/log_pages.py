@@ -23,7 +23,7 @@ from ops.web.rooms.plan import MapBuilding, RoomMaps, drawn
 from ops.web.rooms.proofs import LogVerifier
 from ops.web.server import page, texts_in
 from ops.web.texts import Translations
-from projections.rooms.log_view import LogEvent
+from projections.rooms.queries.event_log import LogEvent
 
 PATH: Final = "/registro"
 DENIED: Final = "Denied"

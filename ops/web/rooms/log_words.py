@@ -8,7 +8,7 @@ from ops.rooms.hours_words import hours_in_words
 from ops.rooms.reasons import rooms_in_words
 from ops.web.rooms.follower import LogFollower
 from ops.web.texts import Translations
-from projections.rooms.log_view import LogEvent
+from projections.rooms.queries.event_log import LogEvent
 
 KINDS: Final = {
     "proposed": ("Reserved",),

@@ -22,10 +22,10 @@ from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import texts_in
 from ops.web.texts import LANGUAGES, Translations, texts_of
-from projections.rooms.campus import FREE, HELD, SHARED, TAKEN, RoomState
-from projections.rooms.catalog import CLASSROOM, LAB, Room
-from projections.rooms.hours import Hours, do_meet, weeks_in
-from projections.rooms.requests import RequestLifecycle
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
+from projections.rooms.domain.meeting_times import Hours, do_meet, weeks_in
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_status import FREE, HELD, SHARED, TAKEN, RoomState
 
 MOBILE = "mobile"
 """A display-only state for a classroom that serves as a lab."""

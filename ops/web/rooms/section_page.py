@@ -13,7 +13,6 @@ from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, C
 from nodes.rooms.lists.former import ImportedRequest, SupersededAllocation
 from nodes.rooms.lists.remarks import Diagnostic, Diagnostics
 from nodes.rooms.lists.sections import SkippedRow
-from nodes.rooms.lists.trial import PreviewRow
 from nodes.rooms.lists.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words, unbroken
@@ -28,7 +27,8 @@ from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
-from projections.rooms.fit import ANY
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.preview import PreviewRow
 
 
 class SectionRow(NamedTuple):

@@ -19,9 +19,9 @@ from ops.web.rooms.plan import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
 from ops.web.rooms.typed_hours import TimeInput, hours_typed
 from ops.web.server import page, texts_in
 from ops.web.texts import Translations
-from projections.rooms.campus import SHARED
-from projections.rooms.catalog import CLASSROOM, LAB
-from projections.rooms.use import RoomUsage, UtilizationQuery
+from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.queries.room_status import SHARED
+from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery
 
 PATH: Final = "/reparto"
 KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
 from ops.web.rooms.list_words import told
 from ops.web.texts import Translations
-from projections.rooms.hours import Hours
+from projections.rooms.domain.meeting_times import Hours
 
 
 class TimeInput(NamedTuple):

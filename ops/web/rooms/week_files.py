@@ -16,7 +16,7 @@ from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps, asked_plan
 from ops.web.rooms.week_pages import ABOUT, BUILDING, PATH, PROGRAM, ROOM
 from ops.web.server import page, texts_in
-from projections.rooms.week import Meeting, week_of
+from projections.rooms.queries.timetable import Meeting, week_of
 
 HEADS = (
     "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.rooms.hours_words import times_in_words, weeks_in_words
-from projections.rooms.week import Meeting, OpeningHours
+from projections.rooms.queries.timetable import Meeting, OpeningHours
 
 USUAL: Final = OpeningHours(8 * 60, 18 * 60, 5)
 """The grid always covers these hours and days, so that users can request an empty room from it."""

@@ -22,10 +22,10 @@ from ops.web.rooms.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
 from ops.web.texts import Translations
 from ops.web.texts import day as day_of
-from projections.rooms.campus import CLOSED
-from projections.rooms.catalog import LAB
-from projections.rooms.hours import DAYS, SLOT_MINUTES
-from projections.rooms.week import Meeting, OpeningHours, opening_of, programs_in, week_of
+from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.queries.room_status import CLOSED
+from projections.rooms.queries.timetable import Meeting, OpeningHours, opening_of, programs_in, week_of
 
 PATH: Final = "/aulas/semana"
 ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
-from projections.rooms.hours import hour_texts, hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import hour_texts, hours_in_short, hours_of
 
 
 def read(cell: str, *others: str) -> str:

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from es.name_validation import composed, is_name
 from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.rooms import RoomImport, read_rooms
-from projections.rooms.catalog import Catalog, CatalogInvalid, Room, parse_rooms
-from projections.rooms.names import spelling
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
+from projections.rooms.domain.name_matching import spelling
 from tests.unit.lists.files import open_document, workbook
 
 ROWS = [

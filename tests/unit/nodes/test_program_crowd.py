@@ -19,7 +19,7 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
-from projections.rooms.timings import FinalReply
+from projections.rooms.history.latency import FinalReply
 
 Answer = Callable[[str, int], Res | None]
 """What a scripted faculty says to a transaction's n-th request; None: nothing."""

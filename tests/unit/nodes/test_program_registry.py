@@ -13,7 +13,7 @@ from nodes.rooms.faculty import program_registry, shell
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.cluster.directory import prepare
 from ops.terminal.exits import INTEGRITY, ending
-from projections.rooms.limits import ID_MAX
+from projections.rooms.domain.limits import ID_MAX
 
 
 def test_numbers_are_kept_and_never_given_twice(tmp_path: Path) -> None:

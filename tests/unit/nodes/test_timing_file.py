@@ -12,7 +12,7 @@ import pytest
 
 from nodes.rooms import timing_file
 from nodes.rooms.timing_file import FILE_NAME, OLD_NAME, TimingWriter, read_timings
-from projections.rooms.timings import LatencySample
+from projections.rooms.history.latency import LatencySample
 
 T1 = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 

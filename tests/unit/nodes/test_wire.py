@@ -22,8 +22,8 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, join
 from projections.rooms.commands import Answer, Proposal, Reserve, Result, TermResult
-from projections.rooms.fields import spoken
-from projections.rooms.fit import Requirements
+from projections.rooms.decisions.validation import spoken
+from projections.rooms.domain.requirements import Requirements
 
 SOL: dict[str, Any] = {
     "tipo": "SOL",

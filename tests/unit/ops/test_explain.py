@@ -8,10 +8,10 @@ import pytest
 
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
-from projections.rooms.catalog import Room, default_catalog
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Release
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import Room, default_catalog
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver

@@ -20,8 +20,8 @@ from nodes.config.cluster import ClusterConfig, one_host
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.web.rooms import follower as module
 from ops.web.rooms.follower import HistoryUpdate, LogFollower
-from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S

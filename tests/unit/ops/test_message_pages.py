@@ -29,7 +29,7 @@ from ops.web.rooms import part as rooms_part
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
 from ops.web.server import build
-from projections.rooms.catalog import default_catalog
+from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S

@@ -8,8 +8,8 @@ from pathlib import Path
 from nodes.config.cluster import one_host
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
-from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm
+from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 

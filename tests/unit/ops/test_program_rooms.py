@@ -17,10 +17,10 @@ from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
 from ops.web.texts import texts_of
-from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import DAYS, hours_of
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.rooms.driver import Driver

@@ -6,9 +6,9 @@ from pathlib import Path
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from projections.rooms.catalog import default_catalog
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver

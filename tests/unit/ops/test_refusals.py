@@ -15,10 +15,10 @@ from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answe
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.web.rooms.refusals import in_words
 from ops.web.texts import texts_of
-from projections.rooms.catalog import Catalog, Room
 from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.weeks import weeks_of
 from tests.unit.nodes.test_faculty_core import Faculty, only

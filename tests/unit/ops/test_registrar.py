@@ -32,8 +32,8 @@ from ops.lab.scratch import free_base_port
 from ops.rooms import registrar as asking
 from ops.rooms import release_and_term as registrar
 from ops.rooms.room_ranges import shortened
-from projections.rooms.catalog import Catalog, Room, default_catalog
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.unit.rooms.driver import Driver

@@ -24,7 +24,7 @@ from ops.cluster.directory import config_in_force
 from ops.rooms import ask_faculty
 from ops.rooms.request import _lines
 from ops.terminal.exits import leave_with
-from projections.rooms.limits import TEXT_CHARS_MAX
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 

@@ -18,10 +18,10 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.lists.rooms import read_rooms
-from projections.rooms.catalog import Room, default_catalog
 from projections.rooms.commands import OpenTerm
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import Room, default_catalog
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.lists.files import workbook
 from tests.unit.ops.command import aulario, json_lines

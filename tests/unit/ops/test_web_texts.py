@@ -10,7 +10,7 @@ import pytest
 
 from nodes.rooms.lists.remarks import SENTENCES
 from ops.web.texts import LANGUAGES, texts_of
-from projections.rooms.campus import STATES
+from projections.rooms.queries.room_status import STATES
 
 
 def fields(tables: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, frozenset[str]]]:

@@ -8,9 +8,9 @@ from nodes.rooms.lists.hours import MeetingTimeParser
 from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.web.rooms.week_grid import GridBlock, blocks_of, hours_drawn
 from ops.web.texts import LANGUAGES, texts_of
-from projections.rooms.catalog import Room
-from projections.rooms.hours import DAYS, hours_of
-from projections.rooms.week import Meeting, OpeningHours
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.queries.timetable import Meeting, OpeningHours
 
 
 def meeting(start: int, end: int, group: str, day: int | None = 0) -> Meeting:

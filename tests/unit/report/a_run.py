@@ -17,7 +17,7 @@ from ops.lab.report.facts import (
     RunRecord,
 )
 from ops.lab.report.figures import figures
-from projections.rooms.timings import FailoverTiming, FinalReply, RequestTimings
+from projections.rooms.history.latency import FailoverTiming, FinalReply, RequestTimings
 
 PROGRAMS = ("Álgebra", "Física")
 ASYNC, LBB = LoadSpec("async", 7, 2), LoadSpec("lbb", 10, 4)

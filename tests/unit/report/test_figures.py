@@ -7,7 +7,7 @@ from pathlib import Path
 from ops.lab.report.figures import figures
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.tables import OUTCOMES
-from projections.rooms.timings import LatencySample, LatencySource, RequestTimings
+from projections.rooms.history.latency import LatencySample, LatencySource, RequestTimings
 from tests.unit.report.a_run import ASYNC, ROUNDS, a_report, config, everything_told, told
 
 

@@ -9,13 +9,13 @@ import pytest
 from es.codec import LogEntry
 from es.machine import Accepted, Event, ReadResult, Refused
 from projections.rooms import commands
-from projections.rooms.catalog import Catalog, Room, default_catalog
-from projections.rooms.checker import check_rooms
+from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Release, Result, TermResult
-from projections.rooms.fit import Requirements
-from projections.rooms.limits import Quotas
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
+from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.term import Occupancy, RoomSet
+from projections.rooms.state.term import Occupancy, RoomSet
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 

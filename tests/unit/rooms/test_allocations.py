@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given, settings
 
 from projections.rooms.allocation_history import AllocationHistory
-from projections.rooms.allocations import CLOSED, CONFIRMED, RELEASED, AllocationsFromExport
-from projections.rooms.catalog import default_catalog
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.export import EventExporter
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, AllocationsFromExport
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
 

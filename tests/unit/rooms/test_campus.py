@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from projections.rooms.campus import CLOSED, FREE, HELD, TAKEN, RoomAssignment, RoomState, RoomStatusQuery
-from projections.rooms.catalog import CLASSROOM, LAB
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Release
+from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.term import Term
+from projections.rooms.queries.room_status import CLOSED, FREE, HELD, TAKEN, RoomAssignment, RoomState, RoomStatusQuery
+from projections.rooms.state.term import Term
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
 

@@ -7,8 +7,8 @@ from dataclasses import fields
 
 import pytest
 
-from projections.rooms.catalog import Catalog, CatalogInvalid, Room, default_catalog, parse_rooms
-from projections.rooms.policy import whole_then_mobile
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, default_catalog, parse_rooms
+from projections.rooms.policies.base import whole_then_mobile
 from tests.unit.rooms.histories import LABELLED
 
 

@@ -7,8 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
-from projections.rooms.catalog import default_catalog
-from projections.rooms.checker import (
+from projections.rooms.audit.checker import (
     VIOLATIONS_MAX,
     ObservedAllocation,
     ObservedResult,
@@ -17,6 +16,7 @@ from projections.rooms.checker import (
     check_rooms,
 )
 from projections.rooms.commands import CloseTerm, Release
+from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 

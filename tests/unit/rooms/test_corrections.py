@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.catalog import Catalog, Room, default_catalog
-from projections.rooms.checker import check_rooms
+from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, Release, Result, TermChangeResult
-from projections.rooms.fit import Requirements
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import LABELLED

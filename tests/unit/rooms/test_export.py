@@ -8,9 +8,9 @@ import uuid
 import pytest
 
 from es.codec import GENESIS_HASH, LogEntry, encode_batch
-from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Release
-from projections.rooms.export import EventExporter
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
 from tests.replay.kept_logs import history
 from tests.unit.rooms.driver import Driver

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from es.machine import Event
-from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Proposal
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened, event_of
-from projections.rooms.fit import Requirements
-from projections.rooms.limits import TEXT_CHARS_MAX
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 

@@ -10,15 +10,15 @@ from ops.rooms.ask_faculty import lacks_hours
 from ops.rooms.reasons import in_words
 from ops.web.rooms.refusals import in_words as refusal_in_words
 from ops.web.texts import texts_of
-from projections.rooms.campus import SHARED, RoomOccupant, RoomStatusQuery
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.checker import check_rooms
+from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import HOURS_RULE, Hours, do_meet, hour_texts, hours_of
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import HOURS_RULE, Hours, do_meet, hour_texts, hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.reasons import reason_of
-from projections.rooms.term import Occupancy
+from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
+from projections.rooms.state.term import Occupancy
 from projections.rooms.timetable import Timetable
 from projections.rooms.weeks import WEEKS_RULE, week_texts, weeks_of
 from tests.unit.rooms.driver import Driver

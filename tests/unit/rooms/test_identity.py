@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from projections.rooms.identity import request_id_of, session_key, transaction_id_of
+from projections.rooms.domain.transaction_ids import request_id_of, session_key, transaction_id_of
 
 
 @given(st.uuids())

@@ -5,15 +5,15 @@ from __future__ import annotations
 import pytest
 
 from projections.rooms import events
-from projections.rooms.catalog import Catalog, OwningFaculty, Room
-from projections.rooms.checker import check_rooms
-from projections.rooms.chronicle import RequestHistory
+from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, Correct, OpenTerm, Proposal, Result, TermChangeResult
+from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import event_of
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.reasons import reason_of
+from projections.rooms.queries.explanations import reason_of
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import LABELLED
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.names import are_alike, spelling, term_spelling
+from projections.rooms.domain.name_matching import are_alike, spelling, term_spelling
 
 
 @pytest.mark.parametrize(

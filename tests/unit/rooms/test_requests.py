@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from projections.rooms.allocations import Allocation
-from projections.rooms.chronicle import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release
-from projections.rooms.fit import Requirements
-from projections.rooms.log_view import EventLogQuery
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.reasons import FEWER, MOBILE, NOT_ENOUGH, WHOLE, reason_of
-from projections.rooms.requests import RequestLifecycle, RequestQuery
+from projections.rooms.queries.allocations import Allocation
+from projections.rooms.queries.event_log import EventLogQuery
+from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, reason_of
+from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from tests.unit.rooms.driver import Driver, fold, request
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
 from tests.unit.rooms.test_allocations import folded

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from es.machine import Refused
-from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import CloseTerm, Proposal
-from projections.rooms.limits import Quotas
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 

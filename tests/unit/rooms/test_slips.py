@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.catalog import default_catalog
 from projections.rooms.commands import Proposal, Release
-from projections.rooms.fit import Requirements
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 

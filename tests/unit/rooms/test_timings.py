@@ -6,10 +6,18 @@ import json
 from collections.abc import Iterable
 from uuid import uuid4
 
-from projections.rooms.catalog import default_catalog
-from projections.rooms.identity import request_id_of
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.history.latency import (
+    FACULTY,
+    SERVER,
+    FinalReply,
+    LatencySample,
+    LatencySource,
+    RequestTimings,
+    key_of,
+)
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.timings import FACULTY, SERVER, FinalReply, LatencySample, LatencySource, RequestTimings, key_of
 from tests.unit.rooms.driver import START, Driver
 
 T1, T2 = str(uuid4()), "a program's own id"

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm, Correct
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.use import Utilization, UtilizationQuery
+from projections.rooms.queries.utilization import Utilization, UtilizationQuery
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"

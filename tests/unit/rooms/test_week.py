@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.catalog import Catalog, Room
-from projections.rooms.chronicle import RequestHistory
 from projections.rooms.commands import CloseTerm
-from projections.rooms.fit import Requirements
-from projections.rooms.hours import hours_of
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.use import UtilizationQuery
-from projections.rooms.week import opening_of, programs_in, week_of
+from projections.rooms.queries.timetable import opening_of, programs_in, week_of
+from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.weeks import week_texts, weeks_of
 from tests.unit.rooms.driver import Driver
 

@@ -1,0 +1,506 @@
+"""Check a log for allocations that were lost, granted twice or violate another invariant.
+
+The checker is deliberately independent of `inventory` and uses plain sets of room ids, so that a bug in the write model
+is not repeated here. It reads only committed batches and the results that clients observed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Set
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from es.codec import Batch, LogEntry
+from es.replication import events as kernel
+from es.replication.log_invariants import BrokenRule
+from projections.rooms import events
+from projections.rooms.audit.observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
+from projections.rooms.audit.observations import SETTLED, EventKey, name_of, what_was_seen
+from projections.rooms.audit.observations import ObservedAllocation as ObservedAllocation
+from projections.rooms.audit.observations import ObservedResult as ObservedResult
+from projections.rooms.audit.observations import ObservedTermChange as ObservedTermChange
+from projections.rooms.audit.observations import ObservedTermClose as ObservedTermClose
+from projections.rooms.audit.observations import Seen as Seen
+from projections.rooms.audit.observations import Transaction as Transaction
+from projections.rooms.audit.observations import sentence_of as sentence_of
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.events import NAME
+from projections.rooms.upcast import record_of
+
+VIOLATIONS_MAX = 1_000
+"""The check stops after this many violations."""
+
+_TRANSACTION_EVENTS = frozenset({
+    events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.Expired, events.Released,
+})  # fmt: skip
+_FACULTY_EVENTS = frozenset({
+    events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.FacultyRegistered,
+    events.ProgramRegistered,
+})  # fmt: skip
+"""Events whose actor must be the faculty that they name."""
+
+
+class _CheckerCatalog(NamedTuple):
+    """The checker's own view of a catalog.
+
+    `order` lists room ids by position, `kinds` covers single rooms, `parts` joined rooms, and `keepers` holds the ids
+    of the faculties that each room is reserved for.
+    """
+
+    order: list[str]
+    kinds: dict[str, str]
+    parts: dict[str, tuple[str, ...]]
+    labs: Set[str]
+    seats: dict[str, int]
+    labels: dict[str, Set[str]]
+    keepers: dict[str, set[int]]
+
+
+@dataclass(slots=True)
+class _Allocation:
+    """A proposal or confirmed allocation.
+
+    `classrooms`, `labs` and `mobile` are the granted rooms; the `single_…` lists expand joined rooms into their parts.
+    `slots` holds the occupied five-minute slots of the week and `weeks` the weeks of the term; empty means all.
+    """
+
+    term: int
+    classrooms: tuple[str, ...]
+    labs: tuple[str, ...]
+    mobile: tuple[str, ...]
+    deadline_us: int
+    slots: frozenset[int] = frozenset()
+    weeks: frozenset[int] = frozenset()
+    single_classrooms: list[str] = field(default_factory=list)
+    single_labs: list[str] = field(default_factory=list)
+
+    def every_room(self) -> list[str]:
+        return self.single_classrooms + self.single_labs
+
+    def meets(self, other: _Allocation) -> bool:
+        """Return whether the two allocations overlap in time."""
+        never_together = self.weeks and other.weeks and not self.weeks & other.weeks
+        return not never_together and bool(self.slots & other.slots)
+
+    def by_kind(self) -> tuple[tuple[str, ...], ...]:
+        return self.classrooms, self.labs, self.mobile
+
+    def rename(self, names: Mapping[str, str]) -> None:
+        """Rename rooms, given a mapping from old to new names."""
+        self.classrooms, self.labs, self.mobile = (_renamed(rooms, names) for rooms in self.by_kind())
+        self.single_classrooms = list(_renamed(self.single_classrooms, names))
+        self.single_labs = list(_renamed(self.single_labs, names))
+
+
+class _Allocations(dict[Transaction, _Allocation]):
+    """Allocations by transaction. `classrooms` and `labs` count the single rooms allocated for the whole week."""
+
+    classrooms = labs = 0
+
+    def put(self, transaction: Transaction, allocation: _Allocation) -> None:
+        if transaction in self:
+            self.take(transaction)
+        self[transaction] = allocation
+        if not allocation.slots:
+            self.classrooms += len(allocation.single_classrooms)
+            self.labs += len(allocation.single_labs)
+
+    def take(self, transaction: Transaction) -> _Allocation | None:
+        """Remove and return an allocation."""
+        taken = self.pop(transaction, None)
+        if taken is not None and not taken.slots:
+            self.classrooms -= len(taken.single_classrooms)
+            self.labs -= len(taken.single_labs)
+        return taken
+
+
+@dataclass(slots=True)
+class _Term:
+    name: str
+    number: int
+    rooms: _CheckerCatalog
+    free: set[str]
+    closed: set[str] = field(default_factory=set)
+    shared: dict[str, list[_Allocation]] = field(default_factory=dict)
+    """The allocations of each room that is shared by the hour."""
+    held: _Allocations = field(default_factory=_Allocations)
+    confirmed: _Allocations = field(default_factory=_Allocations)
+    ended: set[Transaction] = field(default_factory=set)
+    names: dict[str, str] = field(default_factory=dict)
+    """Current room names by former name."""
+
+    def live(self) -> list[_Allocation]:
+        return [*self.held.values(), *self.confirmed.values()]
+
+    def can_share(self, room: str, allocation: _Allocation) -> bool:
+        """Return whether a room that others use at some hours is free at the allocation's hours."""
+        return bool(allocation.slots and room in self.shared) and not any(map(allocation.meets, self.shared[room]))
+
+    def give_back(self, allocation: _Allocation) -> None:
+        """Free an allocation's rooms. A shared room is free when its last allocation ends."""
+        for room in allocation.every_room():
+            others = [earlier for earlier in self.shared.pop(room, ()) if earlier is not allocation]
+            if others:
+                self.shared[room] = others
+            else:
+                self.free.add(room)
+
+
+class _EventSeen(NamedTuple):
+    """The logged event that a receipt refers to.
+
+    `names` maps former room names to current ones, because a retried request is answered with the current names.
+    """
+
+    epoch: int
+    hash: str
+    named: EventKey
+    names: Mapping[str, str]
+
+
+def check_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = ()) -> list[BrokenRule]:
+    """Return the rule violations of a committed log in log order, followed by the receipts that it contradicts.
+
+    The rules are conservation, double-grant, one-outcome, receipt, expiry, actor and reference (points 1, 2, 3, 4, 9
+    and 10 of the checker's list).
+    """
+    seen_all = list(observed)
+    checker = RoomsChecker({seen.seq for seen in seen_all})
+    for batch in batches:
+        checker.broken_by(batch)
+        if len(checker.violations) >= VIOLATIONS_MAX:
+            return checker.violations
+    for seen in seen_all:
+        checker.check_seen(seen)
+    return checker.violations
+
+
+class RoomsChecker:
+    """Check a log batch by batch. `receipts` holds the sequence numbers that will be passed to `check_seen`."""
+
+    def __init__(self, receipts: Set[int] = frozenset()) -> None:
+        self.violations: list[BrokenRule] = []
+        self.seq = 0
+        """The event that is being checked."""
+        self._catalogs: dict[str, _CheckerCatalog] = {}
+        self._terms: dict[int, _Term] = {}
+        self._names: set[str] = set()
+        self._term_of: dict[Transaction, _Term] = {}
+        self._receipts = receipts
+        self._seen_events: dict[int, _EventSeen] = {}
+
+    def broken_by(self, batch: Batch) -> list[BrokenRule]:
+        """Check the next batch, and return the rules that it breaks. They are also added to `violations`."""
+        known = len(self.violations)
+        for entry in batch.entries:
+            self.seq = batch.first_seq + entry.offset
+            if entry.application == NAME:
+                record = record_of(entry)
+                try:
+                    self._apply(record, entry, batch)
+                except (KeyError, IndexError) as missing:
+                    self._broken("reference", f"{entry.type} refers to {missing}, which no earlier event defines")
+                if len(self.violations) >= VIOLATIONS_MAX:
+                    break
+            elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
+                self._extend(entry.body[0])
+        return self.violations[known:]
+
+    def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
+        if not _may_cause(entry.actor, record):
+            self._broken("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
+        if type(record) in _TRANSACTION_EVENTS:
+            self._transaction(record, entry, batch)
+            return
+        match record:
+            case events.CatalogAdopted():
+                self._catalogs[record.catalog_id] = _catalog_of(record)
+            case events.TermOpened():
+                self._open(record)
+                self._keep_if_seen(batch, EventKey(SETTLED, record.term))
+            case events.TermRelisted():
+                self._relist(record)
+                self._keep_if_seen(batch, EventKey(SETTLED, self._terms[record.number].name))
+            case events.Corrected():
+                self._correct(record)
+                term = self._terms[record.number]
+                self._keep_if_seen(batch, EventKey(SETTLED, term.name, self._changes(record)), term.names)
+            case events.TermClosed():
+                self._close_term(record, batch)
+
+    def _open(self, opened: events.TermOpened) -> None:
+        rooms = self._catalogs[opened.catalog_id]
+        if opened.term in self._names:
+            self._broken("one-outcome", f"term {opened.term!r} is opened twice")
+        self._names.add(opened.term)
+        self._terms[opened.number] = _Term(opened.term, opened.number, rooms, set(rooms.kinds))
+
+    def _relist(self, relisted: events.TermRelisted) -> None:
+        term, rooms = self._terms[relisted.number], self._catalogs[relisted.catalog_id]
+        before, term.rooms = term.rooms, rooms
+        names = {before.order[position]: rooms.order[position] for position in relisted.renamed}
+        term.names |= {old: names.get(now, now) for old, now in term.names.items()} | names
+        term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
+        term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
+        term.free = rooms.kinds.keys() - term.closed
+        for allocation in term.live():
+            for room in (*allocation.classrooms, *allocation.labs, *allocation.mobile):
+                now = names.get(room, room)
+                was = before.kinds.get(room), _renamed(before.parts.get(room, ()), names), before.order.index(room)
+                if now not in rooms.order or was != (
+                    rooms.kinds.get(now), rooms.parts.get(now, ()), rooms.order.index(now)
+                ):
+                    self._broken("conservation", f"room {room} is in use but changed or missing in the new catalog")
+            allocation.rename(names)
+            term.free.difference_update(allocation.every_room())
+        self._check_conservation(term)
+
+    def _correct(self, corrected: events.Corrected) -> None:
+        """Apply a correction: free all rooms of the affected allocations, then assign their new rooms."""
+        term = self._terms[corrected.number]
+        order, parts = term.rooms.order, term.rooms.parts
+        moved: dict[Transaction, dict[str, str | None]] = {}
+        for faculty_id, request_id, position, to in corrected.changes:
+            changed = moved.setdefault((faculty_id, transaction_id_of(request_id)), {})
+            changed[order[position]] = None if to is None else order[to]
+        for transaction in moved:
+            term.give_back(term.confirmed[transaction])
+        reopened, closed = (
+            {single for position in positions for single in parts.get(order[position], (order[position],))}
+            for positions in (corrected.reopened, corrected.closed)
+        )
+        term.free |= term.closed & reopened
+        term.closed -= reopened
+        for room in closed - term.free - term.closed:
+            self._broken("double-grant", f"room {room} is closed while in use")
+        term.free -= closed
+        term.closed |= closed
+        for transaction, rooms in moved.items():
+            old = term.confirmed[transaction]
+            if not rooms.keys() <= {*old.classrooms, *old.labs, *old.mobile}:
+                self._broken("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
+            as_labs = [rooms.get(room, room) for room in (*old.labs, *old.mobile)]
+            corrected_one = _Allocation(
+                old.term,
+                tuple(now for room in old.classrooms if (now := rooms.get(room, room)) is not None),
+                tuple(room for room in as_labs if room is not None and self._is_lab(term, room)),
+                tuple(room for room in as_labs if room is not None and not self._is_lab(term, room)),
+                old.deadline_us,
+                old.slots,
+                old.weeks,
+            )
+            self._occupy(term, transaction, corrected_one)
+            term.confirmed.put(transaction, corrected_one)
+        self._check_conservation(term)
+
+    def _changes(self, corrected: events.Corrected) -> tuple[Any, ...]:
+        order = self._terms[corrected.number].rooms.order
+        return tuple(
+            (faculty_id, transaction_id_of(request_id), order[room], "" if to is None else order[to])
+            for faculty_id, request_id, room, to in corrected.changes
+        )
+
+    def _is_lab(self, term: _Term, room: str) -> bool:
+        return term.rooms.parts.get(room, (room,))[0] in term.rooms.labs
+
+    def _close_term(self, closed: events.TermClosed, batch: Batch) -> None:
+        term = self._terms.pop(closed.number)
+        for transaction in (*term.held, *term.ended):
+            if self._term_of.get(transaction) is term:
+                del self._term_of[transaction]
+        active = term.confirmed.values()
+        classrooms = sum(len(allocation.single_classrooms) for allocation in active)
+        counts = classrooms, sum(len(allocation.single_labs) for allocation in active), len(term.held)
+        self._keep_if_seen(batch, EventKey("TermClosed", term.name, counts))
+
+    def _transaction(self, record: Any, entry: LogEntry, batch: Batch) -> None:
+        transaction, kind = (record.faculty_id, transaction_id_of(entry.request_id)), type(record)
+        if kind is events.Reserved or kind is events.Denied:
+            if transaction in self._term_of:
+                self._broken("one-outcome", f"{name_of(transaction)} is decided a second time")
+            term = self._term_of[transaction] = self._terms[record.term]
+        else:
+            term = self._term_of[transaction]
+        if kind is events.Reserved:
+            self._reserve(term, transaction, record, batch.ts_us + record.hold_ms * 1_000)
+        elif kind is events.Denied:
+            self._end(term, transaction)
+            self._keep_if_seen(batch, EventKey("Denied", transaction))
+        elif kind is not events.Released:
+            self._close_hold(term, transaction, record, batch)
+        elif (released := term.confirmed.take(transaction)) is None:
+            self._broken("one-outcome", f"{name_of(transaction)} is released but not confirmed")
+        else:
+            term.give_back(released)
+            self._keep_if_seen(batch, EventKey("Released", transaction))
+        if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
+            self._check_conservation(term)
+
+    def _reserve(self, term: _Term, transaction: Transaction, reserved: events.Reserved, deadline_us: int) -> None:
+        catalog, positions = term.rooms, reserved.classrooms + reserved.labs + reserved.mobile
+        if positions and min(positions) < 0:
+            raise IndexError("a negative position")
+        rooms = tuple(map(catalog.order.__getitem__, positions))
+        labs_from, mobile_from = len(reserved.classrooms), len(positions) - len(reserved.mobile)
+        allocation = _Allocation(
+            term.number, rooms[:labs_from], rooms[labs_from:mobile_from], rooms[mobile_from:], deadline_us,
+            _slots_of(reserved.hours), _weeks_of(reserved.weeks),
+        )  # fmt: skip
+        self._occupy(term, transaction, allocation)
+        classrooms, labs = labs_from, len(positions) - labs_from
+        if classrooms != reserved.asked_classrooms or labs != reserved.asked_labs:
+            is_fewer = classrooms <= reserved.asked_classrooms and labs <= reserved.asked_labs
+            if not (reserved.partial and is_fewer):
+                self._broken("conservation", f"{name_of(transaction)} is granted the wrong number of rooms")
+        if reserved.seats or reserved.needs:
+            needs = set(map(spelling, reserved.needs))
+            for room in rooms:
+                if catalog.seats[room] < reserved.seats or not needs <= catalog.labels[room]:
+                    self._broken("conservation", f"room {room} does not have what {name_of(transaction)} needs")
+        if catalog.keepers:
+            for room in allocation.every_room():
+                if room in catalog.keepers and reserved.faculty_id not in catalog.keepers[room]:
+                    self._broken("conservation", f"room {room} of {name_of(transaction)} is kept for other faculties")
+        term.held.put(transaction, allocation)
+
+    def _occupy(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
+        """Assign an allocation its rooms, which must be free. A joined room occupies each of its parts."""
+        parts, labs, free = term.rooms.parts, term.rooms.labs, term.free
+        for rooms, single, as_labs in (
+            (allocation.classrooms + allocation.mobile, allocation.single_classrooms, False),
+            (allocation.labs, allocation.single_labs, True),
+        ):
+            single += [part for room in rooms for part in parts.get(room, (room,))] if parts else rooms
+            for room in single:
+                if room in free:
+                    free.remove(room)
+                elif not term.can_share(room, allocation):
+                    self._broken("double-grant", f"room {room} is granted to {name_of(transaction)} but not free")
+                if allocation.slots:
+                    term.shared.setdefault(room, []).append(allocation)
+                if (room in labs) != as_labs:
+                    self._broken("conservation", f"room {room} is granted as the wrong kind of room")
+
+    def _close_hold(self, term: _Term, transaction: Transaction, record: Any, batch: Batch) -> None:
+        allocation, kind = term.held.take(transaction), type(record)
+        if allocation is None:
+            self._broken("one-outcome", f"{name_of(transaction)} is {kind.__name__} but holds nothing")
+            return
+        self._end(term, transaction)
+        expired = kind is events.Expired
+        if expired != (batch.ts_us >= allocation.deadline_us):
+            late = "before" if expired else "at or after"
+            self._broken("expiry", f"{name_of(transaction)} is {kind.__name__} {late} its deadline")
+        if kind is not events.Confirmed:
+            term.give_back(allocation)
+            self._keep_if_seen(batch, EventKey(kind.__name__, transaction))
+            return
+        term.confirmed.put(transaction, allocation)
+        if self._receipts:
+            self._keep_if_seen(batch, EventKey("Confirmed", transaction, allocation.by_kind()), term.names)
+
+    def _end(self, term: _Term, transaction: Transaction) -> None:
+        if transaction in term.ended:
+            self._broken("one-outcome", f"{name_of(transaction)} ends a second time")
+        term.ended.add(transaction)
+
+    def _check_conservation(self, term: _Term) -> None:
+        held, confirmed, labs = term.held, term.confirmed, len(term.rooms.labs)
+        unused = term.free | term.closed | term.shared.keys() if term.closed or term.shared else term.free
+        free_labs = len(unused & term.rooms.labs)
+        used_labs = held.labs + confirmed.labs
+        if free_labs + used_labs != labs:
+            self._broken("conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}")
+        classrooms, free = len(term.rooms.kinds) - labs, len(unused) - free_labs
+        used = held.classrooms + confirmed.classrooms
+        if free + used != classrooms:
+            self._broken("conservation", f"{free} free classrooms and {used} in use do not add up to {classrooms}")
+
+    def _extend(self, by_us: int) -> None:
+        for term in self._terms.values():
+            for allocation in term.held.values():
+                allocation.deadline_us += by_us
+
+    def _keep_if_seen(self, batch: Batch, named: EventKey, names: Mapping[str, str] | None = None) -> None:
+        """Remember the current event if a receipt refers to it."""
+        if self.seq in self._receipts:
+            names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
+            self._seen_events[self.seq] = _EventSeen(batch.epoch, batch.hash.hex(), named, names)
+
+    def check_seen(self, seen: Seen) -> None:
+        """Compare a receipt with the event it refers to: epoch, hash and the result the client observed (point 4)."""
+        self.seq = seen.seq
+        event = self._seen_events.get(seen.seq)
+        named, claim = what_was_seen(seen), sentence_of(seen)
+        if event is None or event.named[:2] != named[:2]:
+            self._broken("receipt", f"{claim} there; the log does not say so")
+        elif event.hash != seen.hash:
+            self._broken("receipt", f"{claim} under another hash")
+        elif seen.epoch not in (None, event.epoch):
+            self._broken("receipt", f"{claim} under another epoch")
+        elif _renamed(event.named.what, event.names) != _renamed(named.what, event.names):
+            self._broken(
+                "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
+            )
+
+    def _broken(self, rule: str, sentence: str) -> None:
+        self.violations.append(BrokenRule(self.seq, rule, sentence))
+
+
+@lru_cache(maxsize=4_096)
+def _slots_of(hours: tuple[int, ...]) -> frozenset[int]:
+    """Return the slots covered by `hours`, a flat sequence of (first slot, exclusive end slot) pairs."""
+    return frozenset(slot for start in range(0, len(hours), 2) for slot in range(hours[start], hours[start + 1]))
+
+
+@lru_cache(maxsize=4_096)
+def _weeks_of(weeks: int) -> frozenset[int]:
+    """Return the week numbers in a bit set."""
+    return frozenset(week for week in range(weeks.bit_length()) if weeks >> week & 1)
+
+
+def _renamed(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
+    """Replace former room names with current ones, recursing into nested tuples."""
+    return tuple(_renamed(item, names) if isinstance(item, tuple) else names.get(item, item) for item in rooms)
+
+
+def _catalog_of(adopted: events.CatalogAdopted) -> _CheckerCatalog:
+    """Build the catalog of a CatalogAdopted event. If the event has `words`, its rows hold indexes, not strings."""
+    order = [row[0] for row in adopted.rooms]
+    kinds, parts = {row[0]: row[1] for row in adopted.rooms}, {}
+    if adopted.words:
+        offered = [row for position, row in enumerate(adopted.rooms) if position not in adopted.missing]
+        kinds = {row[0]: adopted.words[row[1]] for row in offered if not row[5]}
+        parts = {row[0]: tuple(order[part] for part in row[5]) for row in offered if row[5]}
+    labs = {room for room, kind in kinds.items() if kind == "lab"}
+    words = {row[0]: {row[0], *_words(adopted, (row[2], *(row[4] if adopted.words else ())))} for row in adopted.rooms}
+    labels: dict[str, Set[str]] = {room: {spelling(word) for word in texts} for room, texts in words.items()}
+    keepers: dict[str, set[int]] = {}
+    for faculty_id, _, positions in adopted.kept:
+        for position in positions:
+            keepers.setdefault(order[position], set()).add(faculty_id)
+    return _CheckerCatalog(order, kinds, parts, labs, {row[0]: row[3] for row in adopted.rooms}, labels, keepers)
+
+
+def _words(adopted: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
+    return [adopted.words[word] if adopted.words else word for word in texts]
+
+
+def _may_cause(actor: str, record: Any) -> bool:
+    """Return whether an actor may cause an event (A18)."""
+    if type(record) in _FACULTY_EVENTS:
+        return actor == events.faculty_actor(record.faculty_id)
+    match record:
+        case events.TermClosed() | events.TermRelisted():
+            return events.is_operator(actor)
+        case events.Corrected():
+            is_own = all(actor == events.faculty_actor(one[0]) and one[3] is None for one in record.changes)
+            return events.is_operator(actor) or (is_own and not record.closed and not record.reopened)
+        case events.Released():
+            return actor == events.faculty_actor(record.faculty_id) or events.is_operator(actor)
+        case events.Expired() | events.AlertRaised():
+            return actor == events.SYSTEM_ACTOR
+        case _:
+            return True  # any request may open a term and adopt its catalog

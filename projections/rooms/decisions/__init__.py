@@ -1,0 +1,1 @@
+"""Command handlers that validate a command against the state and return its events or a refusal."""

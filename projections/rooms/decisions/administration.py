@@ -1,0 +1,83 @@
+"""Decide administrative commands: release rooms, close a term and record an alert."""
+
+from __future__ import annotations
+
+from es.machine import Accepted, Decision, ReadResult
+from es.name_validation import is_name
+from projections.rooms import commands, events
+from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
+from projections.rooms.decisions.reserve import bad_field_result, bad_name_result
+from projections.rooms.decisions.validation import is_text, term_reason
+from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import event_of, faculty_actor
+from projections.rooms.state import outcomes
+from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.term import ClosedTermTotals
+
+
+def release(state: Inventory, command: Release) -> Decision:
+    """Release the rooms of a confirmed allocation (A12).
+
+    The original request keeps its result (A10). A repeated release gets the first reply, even with a different reason.
+    """
+    field = _bad_release_field(command)
+    if field is not None:
+        return ReadResult(bad_field_result(command.transaction_id, field))
+    request_id = request_id_of(command.transaction_id)
+    stored = state.finished(command.faculty_id, request_id)
+    if stored is None or stored.ending != outcomes.CONFIRMED:
+        return ReadResult(
+            Result(
+                command.transaction_id, commands.INVALID, commands.UNKNOWN_TRANSACTION,
+                "no confirmed allocation with this id is known",
+            )
+        )  # fmt: skip
+    done = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
+    if stored.released_seq:
+        return ReadResult(done, stored.released_seq)
+    needs_reason = command.actor != faculty_actor(command.faculty_id)
+    if not is_name(command.reason) and (needs_reason or command.reason):
+        return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
+    return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), done)
+
+
+def close_term(state: Inventory, command: CloseTerm) -> Decision:
+    """Close a term, ending its holds and discarding its transactions (A10). A retry gets the first reply."""
+    if not is_text(command.actor) or not is_text(command.term):
+        return ReadResult(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
+    term = state.terms.get(command.term)
+    if term is not None:
+        event = event_of(events.TermClosed(term.number), command.actor, "")
+        return Accepted((event,), _closed(command.term, term.closure(0)))
+    closure = state.closed_terms.get(command.term)
+    if closure is not None:
+        return ReadResult(_closed(command.term, closure), closure.seq)
+    never = "was ever opened; open terms" if state.terms else "was ever opened"
+    reason = term_reason("no term (semester)", command.term, never, state.terms)
+    return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
+
+
+def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
+    """Record an alert raised by the server (A13).
+
+    An alert about a term is not recorded again until rooms of that term are freed. Other alerts are always recorded.
+    """
+    term = None if command.term is None else state.terms.get(command.term)
+    if term is not None and command.code in term.alerts:
+        return ReadResult(None)
+    return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
+
+
+def _closed(term: str, closure: ClosedTermTotals) -> TermResult:
+    return TermResult(term, commands.ACCEPTED, None, None, closure.classrooms, closure.labs, closure.holds)
+
+
+def _bad_release_field(command: Release) -> str | None:
+    if not 0 <= command.faculty_id <= ID_MAX:
+        return "faculty_id"
+    if not command.transaction_id or not is_text(command.transaction_id):
+        return "transaction_id"
+    if not command.actor or not is_text(command.actor):
+        return "actor"
+    return None

@@ -1,0 +1,133 @@
+"""Decide an operator's command to open a term or replace its room list (ABR)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import msgpack
+
+from es.limits import ENTRY_BYTES_MAX
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
+from es.name_validation import is_name
+from projections.rooms import commands, events
+from projections.rooms.commands import DetailedReason, OpenTerm, ReasonCode, Result, TermChangeResult
+from projections.rooms.decisions.quotas import QuotaRefusal, lack_for_list
+from projections.rooms.decisions.reserve import DecisionSettings, adopting, bad_name_result, invalid, opening
+from projections.rooms.decisions.validation import cut, term_reason
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import event_of
+from projections.rooms.renames import perhaps_renamed, renamed
+from projections.rooms.state.inventory import CurrentAllocation, Inventory
+from projections.rooms.state.term import Term
+
+SAMPLES_REPLACED: Final = "the sample rooms were replaced"
+"""The release reason logged for allocations of sample rooms."""
+
+_RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
+"""The events of one decision must fit into one batch. An eighth is left for the log's per-event overhead."""
+
+
+def open_term(state: Inventory, settings: DecisionSettings, command: OpenTerm) -> Decision:
+    """Decide an ABR: open a term with a room list, or replace the list of an open term.
+
+    - A repeated command gets the first reply (A10). Submitting the term's current list changes nothing.
+    - Occupied rooms must remain in the list.
+    - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released.
+    """
+    transaction_id, name, rooms, actor, renames = command
+    for field, value in (("transaction_id", transaction_id), ("semester", name)):
+        if not is_name(value) and not (field == "semester" and name in state.terms):
+            return ReadResult(bad_name_result(transaction_id, field, value))
+    try:
+        listed = Catalog.listed(rooms)
+    except CatalogInvalid as error:
+        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
+    done = TermChangeResult(transaction_id, name)
+    previous = state.act(actor, request_id := request_id_of(transaction_id))
+    if previous is not None:
+        # Older versions sorted every list, so the id of the sorted list is also accepted.
+        if previous.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):
+            other = "this id was already used with a different list of rooms"
+            return ReadResult(invalid(transaction_id, commands.CONFLICT, other))
+        return ReadResult(done, previous.seq)
+    if name in state.closed_terms:
+        closed = term_reason("the term (semester)", name, "is closed")
+        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed))
+    term, released = state.terms.get(name), []
+    if term is None:
+        new_events = opening(state, Term(name, state.terms_ever + 1, listed), actor, request_id)
+    else:
+        names = {} if term.is_untouched else renamed(term.catalog, listed, renames)
+        try:
+            catalog = listed if term.is_untouched else term.catalog.relisted(listed, names)
+        except CatalogInvalid as error:
+            return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
+        if catalog.catalog_id == term.catalog.catalog_id:
+            return ReadResult(done)
+        changed = list(_affected_allocations(state, term, catalog))
+        if term.catalog.is_sample:
+            released = [_released(allocation, actor) for allocation, _ in changed]
+            if (obstacle := _sample_refusal(state, term, changed, released)) is not None:
+                return Refused(Result(transaction_id, commands.UNAVAILABLE, *obstacle))
+        elif changed:
+            taken = _must_stay(state, term, listed, names, *changed[0])
+            return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, taken))
+        positions = tuple(sorted(map(term.catalog.ids.index, names)))
+        relisted = events.TermRelisted(term.number, catalog.catalog_id, listed.catalog_id, positions)
+        new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]
+    refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
+    if refusal is not None:
+        return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
+    return Accepted([*released, *new_events], done)
+
+
+def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
+    """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
+
+    A room is changed if its kind or its parts differ.
+    """
+    for allocation in state.allocations(term):
+        for position in allocation.positions:
+            if not catalog.has_still(position, term.catalog):
+                yield allocation, position
+                break
+
+
+def _must_stay(
+    state: Inventory,
+    term: Term,
+    listed: Catalog,
+    names: Mapping[str, str],
+    allocation: CurrentAllocation,
+    position: int,
+) -> DetailedReason:
+    """Return the refusal for an occupied room that the new list removes or changes, suggesting a possible rename."""
+    room = term.catalog.ids[position]
+    now = perhaps_renamed(term.catalog, listed, names, [room]).get(room)
+    question = "" if now is None else f". Is {now} the room {room}?"
+    program = _program(state, allocation)
+    text = cut(f"room {room} must stay as it is in the list: {allocation.verb} {program}{question}")
+    return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
+
+
+def _sample_refusal(
+    state: Inventory, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
+) -> QuotaRefusal | None:
+    """Return the reason why the sample rooms cannot be replaced yet, or None."""
+    for allocation, position in changed:
+        if allocation.is_held:
+            held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"
+            return QuotaRefusal(commands.BUSY, cut(f"{held}; try again when that proposal has ended"))
+    if len(msgpack.packb(released)) > _RELEASED_BYTES_MAX:
+        return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
+    return None
+
+
+def _released(allocation: CurrentAllocation, operator: str) -> Event:
+    return event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), operator, allocation.request_id)
+
+
+def _program(state: Inventory, allocation: CurrentAllocation) -> str:
+    return state.programs[allocation.faculty_id, allocation.program_id]

@@ -1,0 +1,111 @@
+"""Enforce the quotas in `limits.Quotas`.
+
+A quota that frees up by itself produces BUSY, and the client should retry. Any other quota produces LIMIT_REACHED, with
+a message that says how to resolve it.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve
+from projections.rooms.domain.limits import CATALOGS_MAX, Quotas
+from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.quota_usage import UsageCounters
+from projections.rooms.state.term import Term
+
+
+class QuotaRefusal(NamedTuple):
+    """The error code and message for an exceeded quota."""
+
+    code: str
+    reason: str
+
+
+_HOLDS: Final = QuotaRefusal(BUSY, "too many proposals are waiting for an answer; try again later")
+NOT_EXPIRED_YET: Final = QuotaRefusal(
+    BUSY, "suitable rooms may still be held by proposals that have just expired; try again shortly"
+)
+_IN_TERM: Final = QuotaRefusal(
+    LIMIT_REACHED,
+    "transaction quota for this term (semester) reached by this program or faculty; others are unaffected. "
+    "A registrar can close the term",
+)
+_TRANSACTIONS: Final = QuotaRefusal(
+    LIMIT_REACHED,
+    "total transaction quota reached by this program or faculty; a registrar can close terms that are over",
+)
+_OPEN_TERMS: Final = QuotaRefusal(
+    LIMIT_REACHED,
+    "quota of open terms reached by this program or faculty; use an open term (semester), "
+    "or ask a registrar to close terms that are over",
+)
+_TERMS_EVER: Final = QuotaRefusal(
+    LIMIT_REACHED, "lifetime quota of terms reached by this program or faculty; use an open term (semester)"
+)
+_CATALOGS: Final = QuotaRefusal(
+    LIMIT_REACHED, f"limit of {CATALOGS_MAX} room catalogs reached; an operator can configure a previously used one"
+)
+_LISTS: Final = QuotaRefusal(
+    LIMIT_REACHED,
+    "limit of terms, room lists or transactions reached; close terms that are over, or reuse an earlier room list",
+)
+_FACULTIES: Final = QuotaRefusal(LIMIT_REACHED, "limit of faculties reached; use a faculty that is already registered")
+NO_MORE_PROGRAMS: Final = QuotaRefusal(
+    LIMIT_REACHED, "quota of programs reached by this faculty; use a program that is already registered"
+)
+"""Faculty processes also send this refusal."""
+
+
+def lack_for(
+    state: Inventory, bounds: Quotas, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
+) -> QuotaRefusal | None:
+    """Return the refusal if a new transaction would exceed a quota, otherwise None.
+
+    `term` is None if the transaction would open its term with the catalog `catalog_id`. `is_known` is true if its
+    program is already registered.
+    """
+    faculty, program = state.shares.used_by(command.faculty_id, command.program_id)
+    held = len(state.holds)
+    if held + faculty.held >= bounds.holds_max:
+        return _HOLDS
+    if len(state.sessions) + held + faculty.transactions + program.transactions >= bounds.transactions_max:
+        return _TRANSACTIONS
+    if term is not None:
+        number = term.number
+        own = faculty.by_term.get(number, 0) + program.by_term.get(number, 0)
+        if term.transactions + own >= bounds.transactions_per_term_max:
+            return _IN_TERM
+    elif (refusal := _check_term_quotas(state, bounds, catalog_id, faculty, program)) is not None:
+        return refusal
+    return None if is_known else _check_name_quotas(state, bounds, command.faculty_id, faculty)
+
+
+def lack_for_list(state: Inventory, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
+    """Return the refusal if an operator's command would exceed a quota, otherwise None.
+
+    Operators are not charged to any faculty's share.
+    """
+    terms_full = len(state.terms) >= bounds.open_terms_max or state.terms_ever >= bounds.terms_ever_max
+    lists_full = len(state.catalogs) >= CATALOGS_MAX or len(state.sessions) >= bounds.transactions_max
+    return _LISTS if (is_new_term and terms_full) or (is_new_list and lists_full) else None
+
+
+def _check_term_quotas(
+    state: Inventory, bounds: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
+) -> QuotaRefusal | None:
+    if len(state.terms) + faculty.open_terms + program.open_terms >= bounds.open_terms_max:
+        return _OPEN_TERMS
+    if state.terms_ever + faculty.terms_ever + program.terms_ever >= bounds.terms_ever_max:
+        return _TERMS_EVER
+    if catalog_id not in state.catalogs and len(state.catalogs) >= CATALOGS_MAX:
+        return _CATALOGS
+    return None
+
+
+def _check_name_quotas(
+    state: Inventory, bounds: Quotas, faculty_id: int, faculty: UsageCounters
+) -> QuotaRefusal | None:
+    if faculty_id not in state.faculties and len(state.faculties) >= bounds.faculties_max:
+        return _FACULTIES
+    return NO_MORE_PROGRAMS if len(state.programs) + faculty.programs >= bounds.programs_max else None

@@ -1,0 +1,369 @@
+"""Decide room requests (SOL) and answers to proposals (ACK).
+
+Each function returns the events that a command causes, or a reply without events. None of them modifies the state, and
+invalid input is refused rather than raised.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Final, TypeAlias
+
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
+from es.name_validation import is_name
+from projections.rooms import commands, events
+from projections.rooms.commands import Answer, Proposal, Reserve, Result
+from projections.rooms.decisions.prechecks import slip_in
+from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
+from projections.rooms.decisions.validation import (
+    bad_field,
+    bad_field_reason,
+    bad_name_reason,
+    conflict_reason,
+    cut,
+    is_text,
+    name_on_wire,
+    term_reason,
+)
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.limits import ID_MAX, Quotas
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import event_of, faculty_actor
+from projections.rooms.no_such_room import no_such_room
+from projections.rooms.policies.base import Policy, RoomSelection
+from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
+from projections.rooms.state import outcomes
+from projections.rooms.state.holds import Hold
+from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.outcomes import TransactionOutcome
+from projections.rooms.state.term import Term
+
+_Compared: TypeAlias = tuple[int, str, int, int, bool, tuple[object, ...]]
+_COMPARED: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
+_FIT: Final = tuple(map(name_on_wire, Requirements._fields))
+"""The wire names of the values that `_compared` returns. The requirements come last."""
+
+
+@dataclass(slots=True, frozen=True)
+class DecisionSettings:
+    """The configuration that a primary uses to decide requests.
+
+    Events record the outcome of each decision, so replay does not need it. `terms` lists the terms that requests may
+    name; None allows any. The first request for a term opens it.
+    """
+
+    catalog: Catalog
+    hold_ms: int
+    policy: Policy
+    bounds: Quotas
+    terms: frozenset[str] | None = None
+
+
+def reserve(state: Inventory, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
+    """Decide a SOL: propose rooms or deny the request (A7).
+
+    A repeated request gets the same proposal while it is pending, and its result afterwards (A10), even if it was
+    decided by an older version or under another configuration.
+    """
+    field = bad_field(command)
+    if field is not None:
+        return ReadResult(bad_field_result(command.transaction_id, field))
+    request_id = request_id_of(command.transaction_id)
+    hold = state.holds.find(command.faculty_id, request_id)
+    if hold is not None:
+        return _repeat_hold(state, command, hold, now_us)
+    stored = state.finished(command.faculty_id, request_id)
+    if stored is not None:
+        return _repeat_finished(state, command, stored)
+    if command.term in state.closed_terms:
+        closed = term_reason("the term (semester)", command.term, "is closed")
+        return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed))
+    term = state.terms.get(command.term)
+    is_known = (command.faculty_id, command.program_id) in state.programs
+    if term is None or not is_known or isinstance(request_id, str):
+        bad_name = _bad_new_name(state, command, request_id)
+        if bad_name is not None:
+            return ReadResult(bad_name_result(command.transaction_id, *bad_name))
+    if command.checks and (mistake := slip_in(state, command, term)) is not None:
+        return ReadResult(mistake)
+    if settings.terms is not None and command.term not in settings.terms and not (term and term.is_listed):
+        after = "is not listed in the configuration (terms)"
+        unknown = term_reason("the term (semester)", command.term, after, _sorted_terms(settings.terms))
+        return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown))
+    if command.fit is not None:
+        catalog = settings.catalog if term is None else term.catalog
+        reason = no_such_room(catalog, command.classrooms, command.labs, command.fit)
+        if reason is not None:
+            return ReadResult(invalid(command.transaction_id, commands.NO_SUCH_ROOM, reason))
+    refusal = lack_for(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
+    if refusal is not None:
+        return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
+    return _propose(state, settings, command, request_id, now_us)
+
+
+def answer(state: Inventory, command: Answer, now_us: int) -> Decision:
+    """Decide an ACK: confirm or free the rooms of a proposal (A8).
+
+    An ACK at or after the deadline is too late, even if the expiration has not been logged yet (A9). Later ACKs get the
+    first result (A10).
+    """
+    transaction_id = command.transaction_id
+    request_id = request_id_of(transaction_id)
+    if command.faculty_id is None:
+        holds = state.holds.find_all(request_id)
+        if len(holds) > 1:
+            reason = "several faculties have a proposal with this transaction id; send faculty_id"
+            return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
+        hold = holds[0] if holds else None
+    else:
+        hold = state.holds.find(command.faculty_id, request_id)
+    if hold is not None:
+        return _end_hold(state, hold, transaction_id, command.accept, now_us)
+    if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
+        return ReadResult(_unknown(transaction_id))
+    faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
+    ended = [(owner, stored) for owner in faculty_ids if (stored := state.finished(owner, request_id)) is not None]
+    if len(ended) > 1:
+        reason = "several faculties have used this transaction id; send faculty_id"
+        return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
+    if not ended:
+        return ReadResult(_unknown(transaction_id))
+    [(faculty_id, stored)] = ended
+    return ReadResult(_result_of(state, transaction_id, faculty_id, stored), stored.seq)
+
+
+def timed_out(transaction_id: str) -> Result:
+    """Return the result of an expired hold (A9). Servers also push it to the client when `Expired` is committed."""
+    return Result(transaction_id, commands.CANCELED, commands.ACK_TIMEOUT, "no answer came before the deadline")
+
+
+def expiry_of(hold: Hold) -> Event:
+    """Return the event that ends an expired hold."""
+    return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
+
+
+def _bad_new_name(state: Inventory, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
+    """Return the field and value of the first invalid name that would be written to the log, or None.
+
+    Names that are already in the log are not checked, and the faculty's name may be empty.
+    """
+    if isinstance(request_id, str) and not is_name(request_id):
+        return "transaction_id", request_id
+    if command.term not in state.terms and not is_name(command.term):
+        return "semester", command.term
+    if command.faculty and command.faculty_id not in state.faculties and not is_name(command.faculty):
+        return "facultad", command.faculty
+    if (command.faculty_id, command.program_id) not in state.programs and not is_name(command.program):
+        return "programa", command.program
+    return None
+
+
+def bad_field_result(transaction_id: str, field: str) -> Result:
+    """Return a BAD_FIELD refusal for the field with this wire name."""
+    return invalid(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
+
+
+def bad_name_result(transaction_id: str, field: str, value: str) -> Result:
+    """Return a BAD_FIELD refusal for a field whose value is not a valid name."""
+    return invalid(transaction_id, commands.BAD_FIELD, bad_name_reason(field, value))
+
+
+def invalid(transaction_id: str, code: str, reason: str) -> Result:
+    """Return a result with the status INVALID."""
+    return Result(transaction_id, commands.INVALID, code, reason)
+
+
+def _unknown(transaction_id: str) -> Result:
+    return invalid(transaction_id, commands.UNKNOWN_TRANSACTION, "no transaction with this id is known")
+
+
+@lru_cache(maxsize=8)
+def _sorted_terms(terms: frozenset[str]) -> tuple[str, ...]:
+    """Sort the configured terms. Cached, because there may be a thousand and a client may repeat an unknown one."""
+    return tuple(sorted(terms))
+
+
+def _conflict(command: Reserve, first: _Compared) -> ReadResult:
+    pairs = zip((*_COMPARED, *_FIT), _flat(first), _flat(_compared(command)), strict=True)
+    reason = conflict_reason(field for field, old, new in pairs if old != new)
+    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, reason))
+
+
+def _flat(compared: _Compared) -> tuple[object, ...]:
+    *others, fit = compared
+    return *others, *fit
+
+
+def _repeat_hold(state: Inventory, command: Reserve, hold: Hold, now_us: int) -> Decision:
+    r = hold.reserved
+    first = (r.program_id, hold.term.name, r.asked_classrooms, r.asked_labs, r.partial, r[-len(_FIT) :])
+    if first != _compared(command):
+        return _conflict(command, first)
+    deadline_us = state.holds.deadline_us(hold)
+    if now_us >= deadline_us:
+        return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
+    names = hold.term.catalog.names
+    return ReadResult(
+        Proposal(
+            command.transaction_id, names(r.classrooms), names(r.labs), names(r.mobile), deadline_us, command.fit
+        ),
+        hold.seq,
+    )  # fmt: skip
+
+
+def _repeat_finished(state: Inventory, command: Reserve, stored: TransactionOutcome) -> Decision:
+    term = state.term_numbered(stored.term).name
+    first = (stored.program_id, term, stored.asked_classrooms, stored.asked_labs, stored.partial, stored.fit)
+    if first != _compared(command):
+        return _conflict(command, first)
+    return ReadResult(_result_of(state, command.transaction_id, command.faculty_id, stored), stored.seq)
+
+
+def _compared(command: Reserve) -> _Compared:
+    """Return the values that must match in a repeated request. The faculty is already part of the lookup key."""
+    return command.program_id, command.term, command.classrooms, command.labs, command.partial, command.fit or ANY
+
+
+def _result_of(state: Inventory, transaction_id: str, faculty_id: int, stored: TransactionOutcome) -> Result:
+    if stored.ending == outcomes.CONFIRMED:
+        names = state.term_numbered(stored.term).catalog.names
+        fit = None if stored.fit == ANY else stored.fit
+        result = _accepted(transaction_id, names(stored.classrooms), names(stored.labs), names(stored.mobile), fit)
+        return result if stored.now is None else result._replace(now=names(stored.positions))
+    if stored.ending == outcomes.DENIED:
+        catalog = state.term_numbered(stored.term).catalog
+        return _denied(transaction_id, catalog, faculty_id, stored.asked_labs, stored.fit)
+    return _rejected(transaction_id) if stored.ending == outcomes.REJECTED else timed_out(transaction_id)
+
+
+def _accepted(
+    transaction_id: str,
+    classrooms: tuple[str, ...],
+    labs: tuple[str, ...],
+    mobile: tuple[str, ...],
+    fit: Requirements | None,
+) -> Result:
+    return Result(transaction_id, commands.ACCEPTED, None, None, classrooms, labs, mobile, fit)
+
+
+def _denied(transaction_id: str, catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> Result:
+    """Return a denial, naming the other faculties for which suitable rooms are reserved."""
+    needed = f" with {needs}" if (needs := str(fit)) else ""
+    others = ", ".join(catalog.keepers(kept_away(catalog, faculty_id, labs, fit))) if catalog.kept else ""
+    besides = f", besides those kept for {others}" if others else ""
+    reason = cut(f"not enough rooms{needed} are free{fit.when}{besides}")
+    return Result(transaction_id, commands.DENIED, commands.NOT_ENOUGH_ROOMS, reason)
+
+
+def _rejected(transaction_id: str) -> Result:
+    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
+
+
+def _end_hold(state: Inventory, hold: Hold, transaction_id: str, accept: bool, now_us: int) -> Accepted:
+    if now_us >= state.holds.deadline_us(hold):
+        return Accepted((expiry_of(hold),), timed_out(transaction_id))
+    faculty_id = hold.reserved.faculty_id
+    if not accept:
+        rejected = event_of(events.Rejected(faculty_id), faculty_actor(faculty_id), hold.request_id)
+        return Accepted((rejected,), _rejected(transaction_id))
+    confirmed = event_of(events.Confirmed(faculty_id), faculty_actor(faculty_id), hold.request_id)
+    names = hold.term.catalog.names
+    r = hold.reserved
+    rooms = names(r.classrooms), names(r.labs), names(r.mobile)
+    return Accepted((confirmed,), _accepted(transaction_id, *rooms, events.fit_of(r)))
+
+
+def _propose(
+    state: Inventory, settings: DecisionSettings, command: Reserve, request_id: str | bytes, now_us: int
+) -> Accepted | Refused:
+    """Choose rooms for a new request, or deny it.
+
+    Expirations are logged in batches (R13), although the rooms of an overdue hold count as free (A9). While any hold is
+    overdue, a request that finds too few rooms gets BUSY instead of a denial.
+    """
+    actor = faculty_actor(command.faculty_id)
+    new_events = _registrations(state, command, actor, request_id)
+    term = state.terms.get(command.term)
+    if term is None:
+        term = Term(command.term, state.terms_ever + 1, settings.catalog)
+        new_events += opening(state, term, actor, request_id)
+    catalog = term.catalog
+    policy = settings.policy if command.fit is None else BY_FIT
+    _, faculty_id, _, program_id, _, _, classrooms, labs, partial, fit, _, hold_ms = command
+    hold_ms = hold_ms or settings.hold_ms
+    free = (term.free if fit is None else term.free_at(fit.times)) & catalog.open_to(faculty_id)
+    chosen = choose(policy, catalog, free, classrooms, labs, partial, fit)
+    shortages = _shortages(command, chosen, free & catalog.labs)
+    if shortages and state.holds.are_overdue(now_us):
+        return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
+    asked = faculty_id, program_id, term.number, classrooms, labs, partial, policy.number
+    reply: Proposal | Result
+    if chosen is None:
+        denied = events.Denied(*asked, commands.NOT_ENOUGH_ROOMS, *(fit or ANY))
+        new_events.append(event_of(denied, actor, request_id))
+        reply = _denied(command.transaction_id, catalog, faculty_id, labs, fit or ANY)
+    else:
+        reserved = events.Reserved._make((*asked, hold_ms, *chosen, *(fit or ANY)))
+        new_events.append(event_of(reserved, actor, request_id))
+        names = catalog.names
+        reply = Proposal(
+            command.transaction_id, names(chosen.classrooms), names(chosen.labs), names(chosen.mobile),
+            now_us + hold_ms * 1_000, fit,
+        )  # fmt: skip
+    decided = len(new_events) - 1
+    for code in shortages:
+        if code not in term.alerts:
+            new_events.append(event_of(events.AlertRaised(code, term.name), events.SYSTEM_ACTOR, request_id))
+    return Accepted(new_events, reply, reports=decided)
+
+
+def _registrations(state: Inventory, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
+    """Return the events that register a faculty and a program on their first request (A21).
+
+    A program is also logged again whenever its name differs from that of its previous request.
+    """
+    new_events = []
+    if command.faculty_id not in state.faculties:
+        new_events.append(event_of(events.FacultyRegistered(command.faculty_id, command.faculty), actor, request_id))
+    program = command.faculty_id, command.program_id
+    registered = state.programs.get(program)
+    last = state.asked_as.get(program, registered)
+    if command.program != last:
+        # Accept a known program id regardless of the name sent with it. An invalid name is not logged and is treated as
+        # the registered name; otherwise the log would imply that the previous name was used again.
+        name = command.program if registered is None or is_name(command.program) else registered
+        if name != last:
+            new_events.append(event_of(events.ProgramRegistered(*program, name), actor, request_id))
+    return new_events
+
+
+def opening(state: Inventory, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
+    """Return the events that open a term, on behalf of an operator or of the first request that names it."""
+    opened = event_of(events.TermOpened(term.name, term.number, term.catalog.catalog_id), actor, request_id)
+    return [*adopting(state, term.catalog, actor, request_id), opened]
+
+
+def adopting(state: Inventory, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:
+    """Return the event that stores a catalog in the log, or no event if it is already there."""
+    if catalog.catalog_id in state.catalogs:
+        return []
+    return [event_of(events.CatalogAdopted(catalog.catalog_id, *catalog.rows), actor, request_id)]
+
+
+def _shortages(command: Reserve, chosen: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
+    """Return the codes of the shortage alerts that a selection triggers (A13).
+
+    An alert stays active until rooms of the term are freed. Labs do not count as exhausted if there are free labs that
+    merely fail the request's requirements.
+    """
+    if chosen is None:
+        return (commands.NOT_ENOUGH_ROOMS,)
+    missing_labs = command.labs - len(chosen.labs)
+    if not missing_labs and len(chosen.classrooms) == command.classrooms:
+        return ()
+    are_exhausted = missing_labs and (command.fit is None or not free_labs)
+    labs_exhausted = (commands.LABS_EXHAUSTED,) if are_exhausted else ()
+    whole = len(chosen.classrooms) == command.classrooms and len(chosen.mobile) == missing_labs
+    return labs_exhausted if whole else (*labs_exhausted, commands.NOT_ENOUGH_ROOMS)

@@ -1,0 +1,147 @@
+"""Validate the fields of a request, and build the error messages that refer to them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from es.name_validation import NAME_RULE, is_name, name_fault
+from projections.rooms.commands import Reserve
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import (
+    HOLD_MS_MAX,
+    HOLD_MS_MIN,
+    ID_MAX,
+    LABELS_ASKED_MAX,
+    ROOMS_PER_REQUEST_MAX,
+    TEXT_CHARS_MAX,
+)
+from projections.rooms.domain.meeting_times import HOURS_RULE, are_hours
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.weeks import WEEKS_RULE, are_weeks
+
+_ENGLISH: Final = {
+    "salones": "classrooms",
+    "laboratorios": "labs",
+    "semester": "term",
+    "semestre": "term",
+    "facultad": "faculty",
+    "programa": "program",
+    "parcial": "partial",
+    "puestos": "seats",
+    "requiere": "needs",
+    "prefiere": "wishes",
+    "horario": "hours",
+    "grupo": "group",
+    "semanas": "weeks",
+}
+"""The English name of each field whose wire name differs."""
+
+_SURROGATE: Final = re.compile("[\ud800-\udfff]")
+_NAME_CHARS_MAX: Final = 60
+"""Longer names are truncated in messages."""
+
+_MORE_CHARS: Final = len(", …")
+
+_COUNT_RULE: Final = f"must be 0 to {ROOMS_PER_REQUEST_MAX}, and at least one room must be requested"
+_ID_RULE: Final = f"must be 0 to {ID_MAX}"
+_LABELS_RULE: Final = f"must be at most {LABELS_ASKED_MAX} labels, printable and composed (Unicode NFC)"
+_RULES: Final = {
+    "salones": _COUNT_RULE,
+    "laboratorios": _COUNT_RULE,
+    "faculty_id": _ID_RULE,
+    "program_id": _ID_RULE,
+    "puestos": f"must be 0 to {SEATS_MAX}",
+    "plazo_ms": f"must be {HOLD_MS_MIN} to {HOLD_MS_MAX}",
+    "requiere": _LABELS_RULE,
+    "prefiere": _LABELS_RULE,
+    "horario": HOURS_RULE,
+    "semanas": WEEKS_RULE,
+}
+
+
+def name_on_wire(attribute: str) -> str:
+    """Return the wire name of a field of `Requirements`."""
+    return next((name for name, english in _ENGLISH.items() if english == attribute), attribute)
+
+
+def spoken(field: str) -> str:
+    """Format a wire field name for a message, with its English name first: `labs (laboratorios)`."""
+    english = _ENGLISH.get(field)
+    return field if english is None else f"{english} ({field})"
+
+
+def bad_field_reason(field: str) -> str:
+    """Return the error message for a field with an invalid value."""
+    return f"{spoken(field)} {_RULES.get(field, NAME_RULE)}"
+
+
+def bad_name_reason(field: str, value: str) -> str:
+    """Return the error message for a field whose value is not a valid name."""
+    return f"{spoken(field)} {name_fault(value)}"
+
+
+def conflict_reason(fields: Iterable[str]) -> str:
+    """Return the error message for a transaction id that was reused with different values in `fields`."""
+    return cut(f"this id was already used with different values for {', '.join(map(spoken, fields))}")
+
+
+def cut(sentence: str) -> str:
+    """Truncate a message to the maximum length of a reason."""
+    return sentence if len(sentence) <= TEXT_CHARS_MAX else f"{sentence[: TEXT_CHARS_MAX - 1]}…"
+
+
+def term_reason(before: str, term: str, after: str, terms: Iterable[str] = ()) -> str:
+    """Build the message "BEFORE TERM AFTER: TERMS", listing as many of `terms` as fit into a reason."""
+    name = term if len(term) <= _NAME_CHARS_MAX else f"{term[: _NAME_CHARS_MAX - 1]}…"
+    reason, separator = f"{before} {name} {after}", ": "
+    assert len(reason) + _MORE_CHARS <= TEXT_CHARS_MAX, "the message is too long to append a list"
+    for listed in terms:
+        if len(reason) + len(separator) + len(listed) + _MORE_CHARS > TEXT_CHARS_MAX:
+            return f"{reason}{separator}…"
+        reason, separator = f"{reason}{separator}{listed}", ", "
+    return reason
+
+
+def is_text(value: str) -> bool:
+    """Return whether a string can be stored in the log: it is short enough and contains no surrogates."""
+    if len(value) > TEXT_CHARS_MAX:
+        return False
+    return value.isascii() or _SURROGATE.search(value) is None
+
+
+def bad_field(command: Reserve) -> str | None:
+    """Return the wire name of the first invalid field, or None."""
+    if not 0 <= command.classrooms <= ROOMS_PER_REQUEST_MAX or not (command.classrooms or command.labs):
+        return "salones"
+    if not 0 <= command.labs <= ROOMS_PER_REQUEST_MAX:
+        return "laboratorios"
+    if not 0 <= command.faculty_id <= ID_MAX:
+        return "faculty_id"
+    if not 0 <= command.program_id <= ID_MAX:
+        return "program_id"
+    if not command.transaction_id or not is_text(command.transaction_id):
+        return "transaction_id"
+    if not command.term or not is_text(command.term):
+        return "semester"
+    if not is_text(command.faculty):
+        return "facultad"
+    if not is_text(command.program):
+        return "programa"
+    if command.hold_ms is not None and not HOLD_MS_MIN <= command.hold_ms <= HOLD_MS_MAX:
+        return "plazo_ms"
+    return None if command.fit is None else _bad_fit(command.fit)
+
+
+def _bad_fit(fit: Requirements) -> str | None:
+    if not 0 <= fit.seats <= SEATS_MAX:
+        return "puestos"
+    for field, labels in (("requiere", fit.needs), ("prefiere", fit.wishes)):
+        if len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels)):
+            return field
+    if not are_hours(fit.hours):
+        return "horario"
+    if not are_weeks(fit.weeks) or (fit.weeks and not fit.hours):
+        return "semanas"
+    return None if not fit.group or is_name(fit.group) else "grupo"

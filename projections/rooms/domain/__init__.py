@@ -1,0 +1,1 @@
+"""Value types and pure rules shared by the write model, the read models and the audit."""

@@ -1,0 +1,352 @@
+"""The catalog of rooms, each with a stable id, kind, building, capacity and labels (A1).
+
+A room's index in its catalog is its *position*. Events refer to rooms by position, and a set of rooms is a bitmask with
+one bit per position. A *joined* room is a combination of several *single* rooms. Single rooms are in the order of the
+imported list, followed by joined rooms. When a term's list is replaced, existing rooms keep their positions and new
+rooms are appended.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cache, reduce
+from hashlib import sha256
+from operator import or_
+from typing import Final, NamedTuple
+
+import msgpack
+
+from es.limits import ENTRY_BYTES_MAX
+from es.name_validation import composed, is_name, name_fault
+from projections.rooms.catalog_rows import PLAIN_FIELDS, CatalogRows, kept_rooms, plain_rows, rooms_of, rows_of
+from projections.rooms.catalog_rows import OwningFaculty as OwningFaculty
+from projections.rooms.catalog_rows import Room as Room
+from projections.rooms.domain.limits import BUILDINGS_MAX, LABELS_MAX, ROOMS_MAX
+
+CLASSROOM: Final = "classroom"
+LAB: Final = "lab"
+KINDS: Final = (CLASSROOM, LAB)
+SEATS_MAX: Final = 10_000
+
+_CATALOG_BYTES_MAX = ENTRY_BYTES_MAX - 64
+"""A catalog and its id must fit into one event."""
+
+_BITS: Final = tuple(1 << position for position in range(ROOMS_MAX))
+"""The bitmask of each position, shared by all catalogs to save memory."""
+
+
+def positions_in(rooms: int) -> Iterator[int]:
+    """Yield the positions in a bitmask of rooms, in ascending order."""
+    while rooms:
+        yield (rooms & -rooms).bit_length() - 1
+        rooms &= rooms - 1
+
+
+class Building(NamedTuple):
+    """The single rooms of a building. Both bitmasks are shifted right by `base`, the position of its first room."""
+
+    name: str
+    base: int
+    classrooms: int
+    labs: int
+
+
+class CatalogInvalid(ValueError):
+    """Raised when rooms do not form a valid catalog. `problems` has one message per problem, in row order."""
+
+    def __init__(self, problems: list[str]) -> None:
+        super().__init__("; ".join(problems))
+        self.problems = tuple(problems)
+
+
+@dataclass(slots=True, frozen=True, eq=False)
+class Catalog:
+    """An immutable list of rooms with precomputed bitmasks for fast searches.
+
+    Create one with `listed`, `of`, `relisted` or `from_rows`.
+
+    - `rooms`, `ids`: indexed by position, including joined and missing rooms
+    - `missing`: positions of rooms that were removed from the term; they are never allocated
+    - `every`, `classrooms`, `labs`: bitmasks of the single rooms that are not missing
+    - `total`, `labs_total`: the number of rooms in `every` and `labs`
+    - `bits`: for each position, the single rooms that the room occupies
+    - `is_joined`: whether the catalog has any joined room
+    - `building_at`: for each position, the index in `buildings`
+    - `building_from`: for each position, the lowest building index of any single room at or after it
+    - `kept`: the rooms that are reserved for specific faculties, including joined rooms
+    - `kept_for`: the reserved rooms by faculty id
+    """
+
+    catalog_id: str
+    rooms: tuple[Room, ...]
+    ids: tuple[str, ...]
+    bits: tuple[int, ...]
+    every: int
+    classrooms: int
+    labs: int
+    total: int
+    labs_total: int
+    buildings: tuple[Building, ...]
+    building_at: tuple[int, ...]
+    building_from: tuple[int, ...] = ()
+    missing: frozenset[int] = frozenset()
+    is_joined: bool = False
+    kept: int = 0
+    kept_for: Mapping[int, int] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if not self.building_from:
+            object.__setattr__(self, "building_from", _building_from(self.building_at, self.every))
+
+    @staticmethod
+    def listed(rooms: Iterable[Room]) -> Catalog:
+        """Build a catalog that keeps the order of `rooms`, with joined rooms last. Raises CatalogInvalid."""
+        return _validate_and_build(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
+
+    @staticmethod
+    def of(rooms: Iterable[Room]) -> Catalog:
+        """Build a catalog sorted by building and id. Raises CatalogInvalid.
+
+        The same rooms produce the same `catalog_id` in any input order.
+        """
+        return _validate_and_build(tuple(sorted(rooms, key=_order)), frozenset())
+
+    @staticmethod
+    def from_rows(rows: CatalogRows) -> Catalog:
+        """Rebuild a catalog from its stored `rows`."""
+        return _build(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
+
+    def relisted(self, listed: Catalog, renamed: Mapping[str, str] | None = None) -> Catalog:
+        """Return the catalog that results from replacing this catalog's rooms with those of `listed`.
+
+        Existing rooms keep their positions, new rooms are appended, and rooms that are no longer listed become missing.
+        `renamed` maps old ids to new ids. A missing room that has one of the new ids takes the old id in exchange.
+        Raises CatalogInvalid.
+        """
+        renamed = renamed or {}
+        names = {now: old for old, now in renamed.items()} | dict(renamed)
+        offered = {room.id: room for room in listed.offered}
+        rooms = []
+        for room in self.rooms:
+            parts = tuple(names.get(part, part) for part in room.parts)
+            current = room._replace(id=names.get(room.id, room.id), parts=parts)
+            rooms.append(offered.pop(current.id, current))
+        listed_ids = {room.id for room in listed.offered}
+        missing = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
+        return _validate_and_build((*rooms, *offered.values()), missing)
+
+    def has_still(self, position: int, before: Catalog) -> bool:
+        """Return whether the room at `position` still exists with the same kind and parts as in `before`."""
+        kind, parts = self.rooms[position].kind, self.bits[position]
+        return position not in self.missing and (kind, parts) == (before.rooms[position].kind, before.bits[position])
+
+    @property
+    def offered(self) -> Sequence[Room]:
+        """The rooms that have not been removed from the term."""
+        if not self.missing:
+            return self.rooms
+        return [room for position, room in enumerate(self.rooms) if position not in self.missing]
+
+    @property
+    def single(self) -> Sequence[Room]:
+        """The rooms that have not been removed from the term, excluding joined rooms."""
+        return [room for room in self.offered if not room.parts]
+
+    def singles(self, positions: tuple[int, ...]) -> int:
+        """Count the single rooms at `positions`. A joined room counts once for each of its parts."""
+        return sum(len(self.rooms[position].parts) or 1 for position in positions)
+
+    def open_to(self, faculty_id: int) -> int:
+        """Return the bitmask of rooms that a faculty may use. Bits beyond the last position are also set."""
+        return ~self.kept | self.kept_for.get(faculty_id, 0)
+
+    def keepers(self, rooms: int) -> tuple[str, ...]:
+        """Return the names of the faculties for which any of these rooms is reserved."""
+        kept = (self.rooms[position].kept_for for position in positions_in(rooms & self.kept))
+        return tuple(dict.fromkeys(faculty.faculty for faculties in kept for faculty in faculties))
+
+    @property
+    def is_sample(self) -> bool:
+        """Whether this is the built-in sample catalog."""
+        return self.catalog_id == default_catalog().catalog_id
+
+    @property
+    def rows(self) -> CatalogRows:
+        """The catalog in the format stored in its event."""
+        return _rows(self.rooms, self.missing)
+
+    def names(self, positions: tuple[int, ...]) -> tuple[str, ...]:
+        """Return the ids of the rooms at `positions`."""
+        return tuple(map(self.ids.__getitem__, positions)) if positions else ()
+
+    def mask(self, positions: Iterable[int]) -> int:
+        """Return the bitmask of the single rooms occupied by the rooms at `positions`."""
+        bits = self.bits
+        rooms = 0
+        for position in positions:
+            rooms |= bits[position]
+        return rooms
+
+
+def _order(room: Room) -> tuple[bool, str, str]:
+    return bool(room.parts), room.building, room.id
+
+
+def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> CatalogRows:
+    """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
+    is_plain = not missing and not any(room.labels or room.parts or room.kept_for for room in rooms)
+    return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_order) else rows_of(rooms, missing)
+
+
+def _packed(rows: CatalogRows) -> bytes:
+    data: bytes = msgpack.packb(rows.to_plain() if rows.words else rows.rooms)
+    return data
+
+
+def _id_of(rows: CatalogRows) -> str:
+    return sha256(_packed(rows)).hexdigest()[:32]
+
+
+def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
+    if problems := [*_size_problems(rooms), *_join_problems(rooms, missing)]:
+        raise CatalogInvalid(problems)
+    rows = _rows(rooms, missing)
+    if (size_bytes := len(_packed(rows))) > _CATALOG_BYTES_MAX:
+        raise CatalogInvalid([f"the catalog takes {size_bytes} bytes, at most {_CATALOG_BYTES_MAX} fit one event"])
+    return _build(rooms, missing, _id_of(rows))
+
+
+def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
+    if not 0 < len(rooms) <= ROOMS_MAX:
+        yield f"a catalog must have 1 to {ROOMS_MAX} rooms, not {len(rooms)}"
+    seen: set[str] = set()
+    for room in rooms:
+        if room.id in seen:
+            yield f"room id {room.id!r} occurs twice"
+        seen.add(room.id)
+    if len({room.building for room in rooms}) > BUILDINGS_MAX:
+        yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
+
+
+def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
+    """Yield an error message for each invalid joined room, ignoring missing rooms."""
+    offered = [room for position, room in enumerate(rooms) if position not in missing]
+    single = {room.id: room for room in offered if not room.parts}
+    for room in offered:
+        if not room.parts:
+            continue
+        if len(set(room.parts)) != len(room.parts) or len(room.parts) < 2:
+            yield f"joined room {room.id!r} needs two or more different parts"
+        for part in room.parts:
+            if part not in single:
+                yield f"part {part!r} of joined room {room.id!r} is not a single room in the list"
+            elif single[part].kind != room.kind:
+                yield f"part {part!r} of joined room {room.id!r} is a {single[part].kind}, not a {room.kind}"
+
+
+def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> Catalog:
+    ids = tuple(room.id for room in rooms)
+    bits = _BITS[: len(rooms)]
+    if is_joined := any(room.parts for room in rooms):
+        place = {room_id: position for position, room_id in enumerate(ids)}
+        bits = tuple(
+            sum(_BITS[place[part]] for part in room.parts) or bit for room, bit in zip(rooms, bits, strict=True)
+        )
+    single = [position for position, room in enumerate(rooms) if not room.parts and position not in missing]
+    every = sum(bits[position] for position in single)
+    labs = sum(bits[position] for position in single if rooms[position].kind == LAB)
+    kept_for: dict[int, int] = {}
+    for faculty, positions in kept_rooms(rooms):
+        reserved = sum(_BITS[position] for position in positions)
+        kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | reserved
+    index: dict[str, int] = {}
+    building_at = tuple(index.setdefault(room.building, len(index)) for room in rooms)
+    return Catalog(
+        catalog_id=catalog_id,
+        rooms=rooms,
+        ids=ids,
+        bits=bits,
+        every=every,
+        classrooms=every ^ labs,
+        labs=labs,
+        total=len(single),
+        labs_total=labs.bit_count(),
+        buildings=tuple(_buildings(index, building_at, every, labs)),
+        building_at=building_at,
+        missing=missing,
+        is_joined=is_joined,
+        kept=reduce(or_, kept_for.values(), 0),
+        kept_for=kept_for,
+    )
+
+
+def _buildings(names: Iterable[str], building_at: tuple[int, ...], every: int, labs: int) -> Iterable[Building]:
+    sets = [0] * len(set(building_at))
+    for position, building in enumerate(building_at):
+        sets[building] |= _BITS[position]
+    for name, members in zip(names, sets, strict=True):
+        rooms = members & every
+        base = max((rooms & -rooms).bit_length() - 1, 0)
+        yield Building(name, base, (rooms & ~labs) >> base, (rooms & labs) >> base)
+
+
+def _building_from(building_at: tuple[int, ...], every: int) -> tuple[int, ...]:
+    lowest, found = len(building_at), []
+    for position in range(len(building_at) - 1, -1, -1):
+        if every >> position & 1:
+            lowest = min(lowest, building_at[position])
+        found.append(lowest)
+    return tuple(reversed(found))
+
+
+def parse_rooms(rows: Iterable[Mapping[str, str]]) -> Catalog:
+    """Build a catalog from table rows with the columns id, kind, building and seats.
+
+    Raises CatalogInvalid with one message per invalid row. Rows are numbered from 1.
+    """
+    rooms: list[Room] = []
+    problems: list[str] = []
+    for number, row in enumerate(rows, start=1):
+        room = _parse_room(row)
+        if isinstance(room, Room):
+            rooms.append(room)
+        else:
+            problems.append(f"row {number}: {room}")
+    if problems:
+        raise CatalogInvalid(problems)
+    return Catalog.of(rooms)
+
+
+def _parse_room(row: Mapping[str, str]) -> Room | str:
+    room_id, kind, building, seats = (composed((row.get(name) or "").strip()) for name in Room._fields[:PLAIN_FIELDS])
+    is_number = seats.isascii() and seats.isdigit() and len(seats) <= 6
+    room = Room(room_id, kind, building, int(seats) if is_number else -1)
+    return room_fault(room, seats) or room
+
+
+def room_fault(room: Room, seats: str | None = None) -> str | None:
+    """Return an error message if a room is invalid, otherwise None. `seats` is the capacity as written in the input."""
+    for name in ("id", "kind", "building"):
+        if not is_name(value := getattr(room, name)):
+            return f"{name} {name_fault(value)}"
+    if room.kind not in KINDS:
+        return f"kind is {room.kind!r}, it must be one of {', '.join(KINDS)}"
+    if not 0 <= room.seats <= SEATS_MAX:
+        return f"seats is {room.seats if seats is None else seats!r}, it must be a number from 0 to {SEATS_MAX}"
+    if len(room.labels) > LABELS_MAX:
+        return f"it has {len(room.labels)} labels, at most {LABELS_MAX} are allowed"
+    return next((f"label {label!r} {name_fault(label)}" for label in room.labels if not is_name(label)), None)
+
+
+@cache
+def default_catalog() -> Catalog:
+    """Return the sample catalog: 380 classrooms and 60 labs in 10 buildings (A1).
+
+    The ids are B01-C01 … B10-C38 and B01-L01 … B10-L06.
+    """
+    rooms = []
+    for building in (f"B{number:02d}" for number in range(1, 11)):
+        rooms += [Room(f"{building}-C{number:02d}", CLASSROOM, building, 40) for number in range(1, 39)]
+        rooms += [Room(f"{building}-L{number:02d}", LAB, building, 24) for number in range(1, 7)]
+    return Catalog.of(rooms)

@@ -1,0 +1,67 @@
+"""Size limits and quotas of the rooms application."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from es.name_validation import ID_MAX as ID_MAX
+from es.name_validation import TEXT_CHARS_MAX as TEXT_CHARS_MAX
+
+ROOMS_PER_REQUEST_MAX: Final = 1_000
+"""Maximum number of rooms of one kind in a request."""
+
+BUILDINGS_MAX: Final = 256
+"""Maximum number of buildings in a catalog. A policy may scan all of them for one request."""
+
+ROOMS_MAX: Final = 2_048
+"""Maximum number of rooms in a catalog."""
+
+LABELS_MAX: Final = 16
+"""Maximum number of labels per room."""
+
+LABELS_ASKED_MAX: Final = 8
+"""Maximum number of required labels in a request, and separately of preferred labels."""
+
+MEETINGS_MAX: Final = 21
+"""Maximum number of weekly meetings in a request: three per day."""
+
+WEEKS_MAX: Final = 53
+"""Maximum number of weeks in a term."""
+
+WEEK_TEXTS_MAX: Final = 10
+"""Maximum number of week ranges in a request, enough for every second week of a 20-week term."""
+
+HOLD_MS_MIN: Final = 1_000
+HOLD_MS_MAX: Final = 300_000
+"""The shortest and longest hold time that a request may ask for."""
+
+CHANGES_MAX: Final = 500
+"""Maximum number of changes in a correction."""
+
+CATALOGS_MAX: Final = 1_024
+"""Maximum number of catalogs over the lifetime of a cluster."""
+
+
+@dataclass(slots=True, frozen=True)
+class Quotas:
+    """Quotas that a server enforces across all faculties.
+
+    Except for `faculties_max`, each faculty and program may use only a share of a quota
+    (`projections.rooms.state.quota_usage`); for example, a single program can open a third of `open_terms_max`. Replay
+    ignores quotas, so a log written under larger ones remains readable.
+    """
+
+    open_terms_max: int = 3_072
+    transactions_per_term_max: int = 1_000_000
+    transactions_max: int = 4_000_000
+    holds_max: int = 65_536
+    terms_ever_max: int = 100_000
+    """Includes closed terms, because their names are stored permanently."""
+
+    faculties_max: int = 1_000
+    programs_max: int = 20_000
+
+    def __post_init__(self) -> None:
+        for name in self.__slots__:
+            assert getattr(self, name) > 0, f"{name} must be positive"

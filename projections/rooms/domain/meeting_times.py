@@ -1,0 +1,150 @@
+"""Weekly meeting times: representation, parsing, formatting and overlap tests.
+
+Only this module, `timetable` and the checker depend on the layout of `Hours`. Other modules treat it as opaque.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, starmap
+from typing import Final, TypeAlias
+
+from projections.rooms.domain.limits import MEETINGS_MAX
+from projections.rooms.weeks import Weeks, week_texts
+
+Hours: TypeAlias = tuple[int, ...]
+"""Meeting times as a flat, sorted tuple: the start slot and the exclusive end slot of each meeting.
+
+If the meetings apply only in some weeks, the `Weeks` bitmask is appended (`in_weeks`). An empty tuple means all week,
+every week.
+"""
+
+DAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
+SLOT_MINUTES: Final = 5
+"""The length of a time slot. Slots are numbered from Monday 00:00."""
+
+SLOTS_A_DAY: Final = 24 * 60 // SLOT_MINUTES
+SLOTS_A_WEEK: Final = len(DAYS) * SLOTS_A_DAY
+
+HOURS_RULE: Final = (
+    f"must be at most {MEETINGS_MAX} non-overlapping meetings such as MO 08:00-09:50, in five-minute steps"
+)
+_MEETING: Final = re.compile(rf"({'|'.join(DAYS)}) (\d\d):([0-5][05])-(\d\d):([0-5][05])", re.ASCII)
+
+
+def meetings(hours: Hours) -> Iterator[tuple[int, int]]:
+    """Yield the start slot and the exclusive end slot of each meeting."""
+    return zip(hours[::2], hours[1::2], strict=False)
+
+
+def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
+    """Restrict meeting times to the given weeks; 0 leaves them unrestricted."""
+    return (*hours, weeks) if weeks else hours
+
+
+def weeks_in(hours: Hours) -> Weeks:
+    """Return the weeks in which the meetings take place; 0 means every week."""
+    return hours[-1] if len(hours) % 2 else 0
+
+
+def slots(hours: Hours) -> Iterator[int]:
+    """Yield every slot of every meeting."""
+    return chain.from_iterable(starmap(range, meetings(hours)))
+
+
+def are_hours(hours: Hours) -> bool:
+    """Return whether the meetings are valid: sorted, not overlapping, each within one day, at most MEETINGS_MAX."""
+    if len(hours) % 2 or len(hours) > 2 * MEETINGS_MAX:
+        return False
+    free_from = 0
+    for start, end in meetings(hours):
+        if not free_from <= start < end or start // SLOTS_A_DAY != (end - 1) // SLOTS_A_DAY:
+            return False
+        free_from = end
+    return free_from <= SLOTS_A_WEEK
+
+
+def do_meet(one: Hours, other: Hours) -> bool:
+    """Return whether two sets of meeting times overlap. Empty times mean all week and overlap everything."""
+    if not one or not other:
+        return True
+    weeks = weeks_in(one), weeks_in(other)
+    return bool((not all(weeks) or weeks[0] & weeks[1]) and _bits(one) & _bits(other))
+
+
+def slots_in_common(one: Hours, other: Hours) -> int:
+    """Count the weekly slots that two sets of meeting times share, ignoring the weeks in which they apply."""
+    return (_bits(one) & _bits(other)).bit_count()
+
+
+def _bits(hours: Hours) -> int:
+    """Return the slots as a bitmask."""
+    bits = 0
+    for start, end in meetings(hours or (0, SLOTS_A_WEEK)):
+        bits |= (1 << end) - (1 << start)
+    return bits
+
+
+def in_order(found: Iterable[tuple[int, int]]) -> Hours:
+    """Sort meetings into `Hours` and remove duplicates. Overlaps are not checked; use `are_hours` for that."""
+    return tuple(chain.from_iterable(sorted(set(found))))
+
+
+def hour_texts(hours: Hours) -> list[str]:
+    """Format each meeting for messages and exports: `MO 08:00-09:50`."""
+    return [_text(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours)]
+
+
+def _text(day: int, start: int, end: int) -> str:
+    return f"{DAYS[day]} {_times(start, end - day * SLOTS_A_DAY)}"
+
+
+def _times(start: int, end: int) -> str:
+    return f"{clock(start * SLOT_MINUTES)}-{clock(end * SLOT_MINUTES)}"
+
+
+def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
+    """Map each pair of start and end slots, counted from midnight, to the days that have a meeting at that time."""
+    days = defaultdict[tuple[int, int], list[int]](list)
+    for start, end in meetings(hours):
+        day, begins = divmod(start, SLOTS_A_DAY)
+        days[begins, end - day * SLOTS_A_DAY].append(day)
+    return days
+
+
+def hours_in_short(hours: Hours) -> str:
+    """Format meeting times compactly for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
+    weeks = f" in weeks {', '.join(week_texts(weeks_in(hours)))}" if weeks_in(hours) else ""
+    return ", ".join(
+        f"{' '.join(DAYS[day] for day in days)} {_times(*times)}" for times, days in by_times(hours).items()
+    ) + weeks
+
+
+def clock(minutes: int) -> str:
+    """Format minutes after midnight as a time from `00:00` to `24:00`."""
+    hour, minute = divmod(minutes, 60)
+    return f"{hour:02d}:{minute:02d}"
+
+
+def hours_of(texts: Iterable[str]) -> Hours:
+    """Parse meetings such as `MO 08:00-09:50`, in any order. Raises ValueError with HOURS_RULE."""
+    found: list[tuple[int, int]] = []
+    for text in texts:
+        meeting = _MEETING.fullmatch(text)
+        if meeting is None:
+            raise ValueError(HOURS_RULE)
+        midnight = DAYS.index(meeting[1]) * SLOTS_A_DAY
+        start, end = (_slot(meeting[hour], meeting[hour + 1]) for hour in (2, 4))
+        if end > SLOTS_A_DAY:
+            raise ValueError(HOURS_RULE)
+        found.append((midnight + start, midnight + end))
+    hours = in_order(found)
+    if len(hours) < 2 * len(found) or not are_hours(hours):
+        raise ValueError(HOURS_RULE)
+    return hours
+
+
+def _slot(hour: str, minute: str) -> int:
+    return (int(hour) * 60 + int(minute)) // SLOT_MINUTES

@@ -1,0 +1,221 @@
+"""Convert committed events to JSON for `aulario log export`, resolving stored numbers to names."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import lru_cache
+from typing import Any, Final
+
+from es.codec import Batch, LogEntry
+from es.replication import events as kernel
+from projections.rooms import events
+from projections.rooms.catalog_rows import PLAIN_FIELDS, CatalogRows, Room
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.events import NAME
+from projections.rooms.policies.base import POLICY_NAMES
+from projections.rooms.upcast import record_of
+
+Body = dict[str, Any]
+Row = tuple[int, int, int, str, str, str, str]
+"""An exported event: the values of the dict from `EventExporter.feed`, with the body encoded as JSON."""
+
+_NAMELESS: Final = frozenset(
+    (name, version)
+    for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
+    for version in range(1, events.VERSIONS[name] + 1)
+)
+"""The (type, version) pairs of events that define no names needed to export later events."""
+
+
+class EventExporter:
+    """Convert committed batches to JSON-ready dicts, one per event. Pass it every batch, starting at event 1.
+
+        {seq, epoch, ts (µs), actor, type, hash (of the batch, hex), body}
+
+    Rooms, terms, programs and policies appear by name, and deadlines in µs. Every body with a `transaction_id` has a
+    `faculty_id`. `program` is the registered name; `asked_as` is present only if the request used a different name. The
+    body of another application's event is a list.
+    """
+
+    def __init__(self) -> None:
+        self._next_seq = 1
+        self._catalogs: dict[str, Catalog] = {}
+        self._terms: dict[int, tuple[str, Catalog]] = {}
+        self._programs: dict[tuple[int, int], str] = {}
+        self._asked_as: dict[tuple[int, int], str] = {}
+
+    def feed(self, batch: Batch) -> Iterator[Body]:
+        """Yield the events of the next batch as dicts. Raises UnknownEvent."""
+        self._advance(batch)
+        digest = batch.hash.hex()
+        for entry in batch.entries:
+            yield {
+                "seq": batch.first_seq + entry.offset,
+                "epoch": batch.epoch,
+                "ts": batch.ts_us,
+                "actor": entry.actor,
+                "type": entry.type,
+                "hash": digest,
+                "body": self._body(entry, batch.ts_us),
+            }
+
+    def rows(self, batch: Batch, encode: Callable[[Any], str]) -> Iterator[Row]:
+        """Yield the events of the next batch as rows, with each body encoded as JSON by `encode`.
+
+        This is faster than encoding the output of `feed`, because frequent events are formatted without building a
+        dict. Raises UnknownEvent.
+        """
+        self._advance(batch)
+        digest = batch.hash.hex()
+        for entry in batch.entries:
+            body = self._text(entry, batch.ts_us, encode)
+            yield batch.first_seq + entry.offset, batch.epoch, batch.ts_us, entry.actor, entry.type, digest, body
+
+    def skip(self, batch: Batch) -> None:
+        """Skip the next batch, recording only the names that later events need. Raises UnknownEvent."""
+        self._advance(batch)
+        for entry in batch.entries:
+            if entry[2:4] not in _NAMELESS:
+                self._body(entry, batch.ts_us)
+
+    def _advance(self, batch: Batch) -> None:
+        assert batch.first_seq == self._next_seq, f"expected seq {self._next_seq}, not {batch.first_seq}"
+        self._next_seq = batch.last_seq + 1
+
+    def _text(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
+        """Return `encode(self._body(entry, ts_us))`, with a fast path for Reserved and Confirmed."""
+        if entry.application != NAME or entry.type not in (events.Reserved.__name__, events.Confirmed.__name__):
+            return encode(self._body(entry, ts_us))
+        record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
+        if not isinstance(record, events.Reserved):
+            return f'{{"transaction_id": {transaction_id}, "faculty_id": {record[0]}}}'
+        program = record.faculty_id, record.program_id
+        registered, asked_as = self._programs[program], self._asked_as[program]
+        called = "" if asked_as == registered else f'"asked_as": {encode(asked_as)}, '
+        term, catalog = self._terms[record.term]
+        fit, names = self._fit(record), catalog.names
+        return (
+            f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}, '
+            f'"program_id": {record.program_id}, "program": {encode(registered)}, {called}"term": {encode(term)}, '
+            f'"asked": {{"classrooms": {record.asked_classrooms}, "labs": {record.asked_labs}}}, '
+            f'"partial": {"true" if record.partial else "false"}, "policy": {encode(POLICY_NAMES[record.policy])}, '
+            f'{f"{encode(fit)[1:-1]}, " if fit else ""}"classrooms": {_list(encode, names(record.classrooms))}, '
+            f'"labs": {_list(encode, names(record.labs))}, "mobile": {_list(encode, names(record.mobile))}, '
+            f'"deadline": {ts_us + record.hold_ms * 1_000}}}'
+        )
+
+    def _body(self, entry: LogEntry, ts_us: int) -> Any:
+        if entry.application == kernel.APPLICATION:
+            return _plain(kernel.read(entry)._asdict())
+        if entry.application != NAME:
+            return _plain(entry.body)
+        return self._spell(record_of(entry), entry.request_id, ts_us)
+
+    def _spell(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
+        match record:
+            case events.Reserved():
+                return self._asked(record, request_id) | self._fit(record) | self._held(record, ts_us)
+            case events.Confirmed() | events.Rejected() | events.Expired() | events.Released():
+                return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
+            case events.Denied():
+                return self._asked(record, request_id) | self._fit(record) | {"code": record.code}
+            case events.CatalogAdopted():
+                catalog = Catalog.from_rows(CatalogRows(*record[1:]))
+                self._catalogs[record.catalog_id] = catalog
+                return {"catalog_id": record.catalog_id, "rooms": _rooms(catalog)}
+            case events.TermOpened():
+                catalog = self._catalogs[record.catalog_id]
+                self._terms[record.number] = record.term, catalog
+                return {"term": record.term, "catalog_id": record.catalog_id, "rooms": _rooms(catalog)}
+            case events.TermRelisted():
+                (term, before), catalog = self._terms[record.number], self._catalogs[record.catalog_id]
+                self._terms[record.number] = term, catalog
+                names = {before.ids[position]: catalog.ids[position] for position in record.renamed}
+                more = {"renamed": names} if names else {}
+                return {"term": term, "catalog_id": record.catalog_id, "rooms": _rooms(catalog), **more}
+            case events.Corrected():
+                return self._corrected(record)
+            case events.TermClosed():
+                return {"term": self._terms[record.number][0]}
+            case events.ProgramRegistered():
+                program = record.faculty_id, record.program_id
+                self._programs.setdefault(program, record.program)
+                self._asked_as[program] = record.program
+                return record._asdict()
+            case events.FacultyRegistered() | events.AlertRaised():
+                return record._asdict()
+
+    def _corrected(self, record: events.Corrected) -> Body:
+        term, catalog = self._terms[record.number]
+        return {
+            "term": term,
+            "changes": [
+                {
+                    "transaction_id": transaction_id_of(request_id),
+                    "faculty_id": faculty_id,
+                    "room": catalog.ids[room],
+                    "to": None if to is None else catalog.ids[to],
+                    "to_kind": None if to is None else catalog.rooms[to].kind,
+                }
+                for faculty_id, request_id, room, to in record.changes
+            ],
+            "closed": list(catalog.names(record.closed)),
+            "reopened": list(catalog.names(record.reopened)),
+            "reason": record.reason,
+        }
+
+    def _asked(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
+        program = record.faculty_id, record.program_id
+        registered, asked_as = self._programs[program], self._asked_as[program]
+        return {
+            "transaction_id": transaction_id_of(request_id),
+            "faculty_id": record.faculty_id,
+            "program_id": record.program_id,
+            "program": registered,
+            **({} if asked_as == registered else {"asked_as": asked_as}),
+            "term": self._terms[record.term][0],
+            "asked": {"classrooms": record.asked_classrooms, "labs": record.asked_labs},
+            "partial": record.partial,
+            "policy": POLICY_NAMES[record.policy],
+        }
+
+    def _fit(self, record: events.Reserved | events.Denied) -> Body:
+        """Return the request's requirements, or an empty dict if it has none."""
+        fit = events.fit_of(record)
+        return {} if fit is None else fit.told()
+
+    def _held(self, record: events.Reserved, ts_us: int) -> Body:
+        catalog = self._terms[record.term][1]
+        return {
+            "classrooms": list(catalog.names(record.classrooms)),
+            "labs": list(catalog.names(record.labs)),
+            "mobile": list(catalog.names(record.mobile)),
+            "deadline": ts_us + record.hold_ms * 1_000,
+        }
+
+
+@lru_cache(maxsize=1)  # most terms use the same catalog as the previous term
+def _rooms(catalog: Catalog) -> list[Body]:
+    return [_room(room) for room in catalog.offered]
+
+
+def _list(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
+    return encode(names) if names else "[]"
+
+
+def _room(room: Room) -> Body:
+    """Return the fields of a room, omitting `labels`, `parts` and `kept_for` if they are empty."""
+    kept_for = [faculty._asdict() for faculty in room.kept_for]
+    more = {"labels": list(room.labels), "parts": list(room.parts), "kept_for": kept_for}
+    more = {name: value for name, value in more.items() if value}
+    return dict(zip(Room._fields[:PLAIN_FIELDS], room, strict=False)) | more
+
+
+def _plain(value: Any) -> Any:
+    """Convert a log value to JSON types. Bytes become hexadecimal strings."""
+    if isinstance(value, dict):
+        return {name: _plain(item) for name, item in value.items()}
+    if isinstance(value, tuple | list):
+        return [_plain(item) for item in value]
+    return value.hex() if isinstance(value, bytes) else value

@@ -1,0 +1,459 @@
+"""A read model with the history of every request and every room, built from a log.
+
+Storage is columnar: each request is a row, an index into arrays such as `decided`. A million requests take 110 MB, a
+fifth of what one object per request would need. Values that many rows share, such as the requesting program, are
+interned. `TermRooms` indexes the requests by room.
+
+`RoomStatusQuery`, `RequestQuery`, `EventLogQuery` and `UtilizationQuery` are the queries on this model.
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from operator import itemgetter
+from typing import Any, Final, TypeAlias
+
+from es.codec import GENESIS_HASH, HASH_BYTES, Batch, LogEntry, Plain
+from es.log.base import EMPTY, LogHead
+from es.replication import events as kernel
+from projections.rooms import events
+from projections.rooms.catalog_rows import CatalogRows
+from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.events import NAME
+from projections.rooms.history.latency import KEY_BYTES, key_of
+from projections.rooms.history.records import InternedValues as InternedValues
+from projections.rooms.history.records import MoveRecord as MoveRecord
+from projections.rooms.history.records import NonRequestEvent as NonRequestEvent
+from projections.rooms.history.records import Once as Once
+from projections.rooms.history.records import ReleaseRecord as ReleaseRecord
+from projections.rooms.history.records import RequestDetails as RequestDetails
+from projections.rooms.history.records import Requester as Requester
+from projections.rooms.history.records import RoomHolder as RoomHolder
+from projections.rooms.policies.base import RoomSelection
+from projections.rooms.term_rooms import RoomReassignment
+from projections.rooms.term_rooms import TermRooms as TermRooms
+from projections.rooms.upcast import record_of
+
+HELD: Final = "held"
+CONFIRMED: Final = "confirmed"
+DENIED: Final = "denied"
+REJECTED: Final = "rejected"
+EXPIRED: Final = "expired"
+RELEASED: Final = "released"
+CLOSED: Final = "closed"
+RESULTS: Final = (HELD, CONFIRMED, DENIED, REJECTED, EXPIRED, RELEASED, CLOSED)
+"""Request results. `RequestHistory.result` stores indexes into this tuple.
+
+held        the proposal awaits the faculty's answer
+confirmed   the faculty accepted the proposal
+denied      there were not enough rooms
+rejected    the faculty rejected the proposal
+expired     the faculty did not answer in time
+released    the rooms were released
+closed      the proposal or allocation ended when its term was closed
+"""
+
+NOTE: Final = 0
+KINDS: Final = ("", "Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
+"""Types of events that concern one request, indexed by `RequestHistory.kinds`. Any other event is stored as a
+`NonRequestEvent`.
+"""
+_KIND_NUMBERS: Final = {kind: number for number, kind in enumerate(KINDS)}
+_ENDINGS: Final = {kind: RESULTS.index(kind.lower()) for kind in ("Confirmed", "Rejected", "Expired", "Released")}
+_HELD, _DENIED = RESULTS.index(HELD), RESULTS.index(DENIED)
+
+_Subject: TypeAlias = tuple[int, int]
+"""An event's entries in `RequestHistory.kinds` and `RequestHistory.subjects`."""
+
+_COLUMNS: Final = (
+    "decided", "answered", "ended", "result", "asker", "wish", "_release", "_rooms_at", "_keys", "kinds", "subjects",
+    "_rooms", "_batches", "_times", "_hashes",
+)  # fmt: skip
+_TABLES: Final = ("faculties", "programs", "_texts", "_term_names", "_asked_as")
+_INTERNED: Final[dict[str, Callable[..., Any]]] = {
+    "askers": Requester, "wishes": RequestDetails.from_plain, "notes": NonRequestEvent, "_releases": ReleaseRecord,
+}  # fmt: skip
+"""The attributes that are copied into a snapshot without conversion."""
+
+
+class RequestHistory:
+    """The history of all requests and rooms, as a `Projection` (`es.log.snapshot`). Only `apply` modifies it."""
+
+    name = "history"
+    layout = "1"
+
+    def __init__(self) -> None:
+        self.seq = 0
+        """The sequence number of the last event applied."""
+        self.faculties: dict[int, str] = {}
+        self.programs: dict[tuple[int, int], str] = {}
+        """Registered program names by (faculty id, program id)."""
+        self.terms: dict[str, TermRooms] = {}
+        """Terms by name, in opening order."""
+
+        # Columns with one entry per request, sorted by `decided`:
+        self.decided = array("I")
+        """The event that proposed rooms or denied the request."""
+        self.answered = array("I")
+        """The event that answered the proposal, or 0 while it is pending. For a denial, the Denied event."""
+        self.ended = array("I")
+        """The event that left the request without rooms, or 0 while it has rooms."""
+        self.result = bytearray()
+        """An index in RESULTS."""
+        self.asker = array("I")
+        """An index in `askers.values`; see `asker_of`."""
+        self.wish = array("I")
+        """An index in `wishes.values`; see `wish_of`."""
+        self._release = array("I")
+        self._rooms_at = array("I")
+        self._keys = bytearray()
+        self._texts: dict[int, str] = {}
+
+        self.askers = InternedValues[Requester]()
+        self.wishes = InternedValues[RequestDetails]()
+        self.notes = InternedValues[NonRequestEvent]()
+        self.kinds = bytearray()
+        """For each event, an index into KINDS."""
+        self.subjects = array("I")
+        """For each event, its request's row or, for a note, an index into `notes.values`."""
+        self.corrected: dict[int, set[int]] = {}
+        """The current room positions of each corrected request, by row."""
+        self.moves: list[MoveRecord] = []
+        """The room changes made by corrections, in log order."""
+        self._releases = InternedValues[ReleaseRecord]()
+        self._rooms = array("H", (0, 0, 0))
+        """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
+
+        The first entry has no rooms and is shared by all denials.
+        """
+        self.epochs: list[tuple[int, int]] = []
+        """For each epoch, its first event (which names the primary) and its number."""
+        self._batches = array("I")
+        self._times = array("Q")
+        self._hashes = bytearray()
+        self._extensions = [(0, 0)]
+        """The events that extended all deadlines, each with the cumulative extension in µs."""
+        self._catalogs: dict[str, Catalog] = {}
+        self._term_names: dict[int, str] = {}
+        self._asked_as: dict[tuple[int, int], str] = {}
+        self._active_rows: dict[tuple[int, str | bytes], int] = {}
+
+    @classmethod
+    def of(cls, batches: Iterable[Batch]) -> RequestHistory:
+        """Build the history from a log's committed batches. Raise UnknownEvent."""
+        chronicle = cls()
+        for batch in batches:
+            chronicle.apply(batch)
+        return chronicle
+
+    def apply(self, batch: Batch) -> None:
+        """Apply the next committed batch; the first must start at event 1. Raise UnknownEvent."""
+        assert batch.first_seq == self.seq + 1, f"expected seq {self.seq + 1}, not {batch.first_seq}"
+        self._batches.append(batch.first_seq)
+        self._times.append(batch.ts_us)
+        self._hashes += batch.hash
+        if not self.epochs or self.epochs[-1][1] != batch.epoch:
+            self.epochs.append((batch.first_seq, batch.epoch))
+        for entry in batch.entries:
+            self.seq += 1
+            if entry.application == NAME:
+                kind, subject = self._apply_event(entry)
+            elif entry.application == kernel.APPLICATION:
+                kind, subject = self._apply_kernel_event(entry)
+            else:
+                kind, subject = self._note(entry, {})
+            self.kinds.append(kind)
+            self.subjects.append(subject)
+
+    feed = apply
+    """An alias of `apply`, kept for backward compatibility."""
+
+    def _apply_kernel_event(self, entry: LogEntry) -> _Subject:
+        event = kernel.read(entry)
+        if isinstance(event, kernel.OutageExtended):
+            self._extensions.append((self.seq, self._extensions[-1][1] + event.by_us))
+        return self._note(entry, event._asdict())
+
+    def _apply_event(self, entry: LogEntry) -> _Subject:
+        record = record_of(entry)
+        if kind := _KIND_NUMBERS.get(entry.type):
+            return kind, self._end(entry, record) if entry.type in _ENDINGS else self._decide(entry, record)
+        match record:
+            case events.CatalogAdopted():
+                self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
+                return self._note(entry, {"catalog_id": record.catalog_id})
+            case events.TermOpened():
+                self._term_names[record.number] = record.term
+                self.terms[record.term] = TermRooms(record.term, self._catalogs[record.catalog_id], self.seq)
+                return self._note(entry, {"term": record.term})
+            case events.TermRelisted():
+                term = self.terms[self._term_names[record.number]]
+                term.relist(self.seq, self._catalogs[record.catalog_id], record.renamed)
+                return self._note(entry, {"term": term.name})
+            case events.Corrected():
+                return self._note(entry, self._correct(record))
+            case events.TermClosed():
+                return self._note(entry, {"term": self._close(record.number)})
+            case events.FacultyRegistered():
+                self.faculties[record.faculty_id] = record.faculty
+            case events.ProgramRegistered():
+                program = record.faculty_id, record.program_id
+                self.programs.setdefault(program, record.program)
+                self._asked_as[program] = record.program
+        return self._note(entry, record._asdict())
+
+    def _note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
+        return NOTE, self.notes.number(NonRequestEvent(entry.type, entry.actor, tuple(body.items())))
+
+    def _decide(self, entry: LogEntry, record: Any) -> int:
+        """Add a row for a Reserved or Denied event, and return it."""
+        row, request_id, is_held = len(self.decided), entry.request_id, type(record) is events.Reserved
+        faculty_id, program_id, term_number, classrooms, labs, partial, policy = record[:7]
+        term, hold_ms = self._term_names[term_number], record.hold_ms if is_held else 0
+        self.decided.append(self.seq)
+        requester = faculty_id, program_id, self._asked_as[faculty_id, program_id]
+        self.asker.append(self.askers.number_of(Requester, requester))
+        details = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
+        self.wish.append(self.wishes.number_of(RequestDetails, details))
+        self._release.append(0)
+        self._keys += key_of(request_id)
+        if isinstance(request_id, str):
+            self._texts[row] = request_id
+        self.answered.append(0 if is_held else self.seq)
+        self.ended.append(0 if is_held else self.seq)
+        self.result.append(_HELD if is_held else _DENIED)
+        self._rooms_at.append(len(self._rooms) if is_held else 0)
+        if is_held:
+            self._active_rows[faculty_id, request_id] = row
+            self._assign_rooms(row, record, self.terms[term])
+        return row
+
+    def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRooms) -> None:
+        classrooms, labs, mobile = reserved.classrooms, reserved.labs, reserved.mobile
+        positions, given = classrooms + labs + mobile, term.given
+        self._rooms.extend((len(classrooms), len(labs), len(mobile), *positions))
+        for position in positions:
+            mark = 2 * row + (position in mobile)
+            if position in given:
+                given[position].append(mark)
+            else:
+                given[position] = array("I", (mark,))
+        if reserved.hours:
+            term.shared.update(positions)
+
+    def _end(self, entry: LogEntry, record: Any) -> int:
+        """Record a confirmation, rejection, expiry or release, and return the row of its request."""
+        transaction = record.faculty_id, entry.request_id
+        row = self._active_rows[transaction]
+        self.result[row] = _ENDINGS[entry.type]
+        if type(record) is events.Released:
+            self._release[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
+        else:
+            self.answered[row] = self.seq
+        if type(record) is not events.Confirmed:
+            self.ended[row] = self.seq
+            del self._active_rows[transaction]
+        return row
+
+    def _correct(self, corrected: events.Corrected) -> dict[str, Any]:
+        """Apply a correction and return the fields for its note."""
+        term = self.terms[self._term_names[corrected.number]]
+        mobile = {(holder.position, holder.row) for holder in self.holders(term, self.seq - 1) if holder.mobile}
+        for faculty_id, request_id, room, _ in corrected.changes:
+            row = self._active_rows[faculty_id, request_id]
+            left = RoomReassignment(self.seq, 2 * row + ((room, row) in mobile), is_given=False)
+            term.moved.setdefault(room, []).append(left)
+            if row not in self.corrected:
+                self.corrected[row] = {position for rooms in self.chosen(row) for position in rooms}
+            self.corrected[row].discard(room)
+        for faculty_id, request_id, room, to in corrected.changes:
+            row = self._active_rows[faculty_id, request_id]
+            self.moves.append(MoveRecord(self.seq, row, room, to))
+            if to is not None:
+                serves_as_lab = (room, row) in mobile or term.catalog.rooms[room].kind == LAB
+                is_mobile = serves_as_lab and term.catalog.rooms[to].kind != LAB
+                term.moved.setdefault(to, []).append(RoomReassignment(self.seq, 2 * row + is_mobile, is_given=True))
+                self.corrected[row].add(to)
+                if self.hours(row):
+                    term.shared.add(to)
+        term.close(self.seq, term.catalog.mask(corrected.closed), term.catalog.mask(corrected.reopened))
+        counts = {"moved": len(corrected.changes), "closed": len(corrected.closed), "reopened": len(corrected.reopened)}
+        return {"term": term.name, **counts, "reason": corrected.reason}
+
+    def _close(self, number: int) -> str:
+        """End all proposals and allocations of a term, and return its name."""
+        term = self.terms[self._term_names[number]]
+        term.closed_seq = self.seq
+        for row in {mark // 2 for marks in term.given.values() for mark in marks}:
+            if not self.ended[row]:
+                self.answered[row] = self.answered[row] or self.seq
+                self.ended[row] = self.seq
+                self.result[row] = RESULTS.index(CLOSED)
+                del self._active_rows[self._transaction(row)]
+        return term.name
+
+    def _transaction(self, row: int) -> tuple[int, str | bytes]:
+        """Return a request's key in `_active_rows`."""
+        request_id = self._texts.get(row) or bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
+        return self.asker_of(row).faculty_id, request_id
+
+    # -- snapshots
+
+    def to_plain(self) -> Plain:
+        """Return the state as plain data for a snapshot."""
+        return (
+            tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
+            tuple(tuple(getattr(self, name).items()) for name in _TABLES),
+            tuple(tuple(getattr(self, name).values) for name in _INTERNED),
+            tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
+            tuple(term.to_plain() for term in self.terms.values()),
+            tuple((row, tuple(sorted(positions))) for row, positions in self.corrected.items()),
+            tuple(self.moves), tuple(self.epochs), tuple(self._extensions),
+        )  # fmt: skip
+
+    def restore(self, plain: Any) -> None:
+        """Restore the state from the output of `to_plain`."""
+        columns, tables, interned, catalogs, terms, corrected, moves, self.epochs, self._extensions = map(list, plain)
+        for name, data in zip(_COLUMNS, columns, strict=True):
+            column = getattr(self, name)
+            setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
+        for name, items in zip(_TABLES, tables, strict=True):
+            setattr(self, name, dict(items))
+        for (name, made), values in zip(_INTERNED.items(), interned, strict=True):
+            getattr(self, name).restore(made(*value) for value in values)
+        self._catalogs = {one.catalog_id: one for one in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)}
+        self.terms = {term.name: term for term in (TermRooms.from_plain(one, self._catalogs) for one in terms)}
+        self.corrected = {row: set(positions) for row, positions in corrected}
+        self.moves = [MoveRecord(*move) for move in moves]
+        for row in (row for row, seq in enumerate(self.ended) if not seq):
+            self._active_rows[self._transaction(row)] = row
+
+    # -- rows
+
+    def row_of(self, decided_seq: int) -> int | None:
+        """Return the row of the request decided by this event, or None."""
+        row = self.rows_until(decided_seq) - 1
+        return row if row >= 0 and self.decided[row] == decided_seq else None
+
+    def rows_until(self, seq: int) -> int:
+        """Return the number of requests decided up to event `seq`. They occupy the first rows."""
+        return bisect_right(self.decided, seq)
+
+    def rows_with(self, transaction_id: str) -> Iterator[int]:
+        """Yield the rows of all requests with this transaction id."""
+        key, at = key_of(request_id_of(transaction_id)), -1
+        while (at := self._keys.find(key, at + 1)) >= 0:
+            if at % KEY_BYTES == 0:
+                yield at // KEY_BYTES
+
+    def wish_of(self, row: int) -> RequestDetails:
+        """Return the details of a request."""
+        return self.wishes.values[self.wish[row]]
+
+    def asker_of(self, row: int) -> Requester:
+        """Return the program that made a request."""
+        return self.askers.values[self.asker[row]]
+
+    def program_of(self, row: int) -> str:
+        """Return the registered name of the program that made a request."""
+        return self.programs[self.asker_of(row)[:2]]
+
+    def transaction_id(self, row: int) -> str:
+        """Return a request's transaction id as the client spelled it."""
+        return self._texts.get(row) or transaction_id_of(bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)]))
+
+    def chosen(self, row: int) -> RoomSelection:
+        """Return the positions of the proposed rooms; empty for a denial."""
+        at, rooms = self._rooms_at[row], self._rooms
+        classrooms, labs, mobile = rooms[at : at + 3]
+        positions = tuple(rooms[at + 3 : at + 3 + classrooms + labs + mobile])
+        mobile_from = classrooms + labs
+        return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
+
+    def release(self, row: int) -> ReleaseRecord:
+        """Return the actor and reason of a request's release."""
+        return self._releases.values[self._release[row]]
+
+    def hours(self, row: int) -> Hours:
+        """Return a request's meeting times; empty for the whole week."""
+        fit = self.wish_of(row).fit
+        return () if fit is None else fit.times
+
+    def holders(self, term: TermRooms, seq: int) -> Iterator[RoomHolder]:
+        """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several."""
+        marks_end = 2 * self.rows_until(seq)
+        for position in (*term.given, *(term.moved.keys() - term.given.keys())):
+            given = term.given.get(position, ())
+            place = bisect_left(given, marks_end)
+            moved: Sequence[RoomReassignment] = term.moved.get(position, ())
+            if moved:
+                moved = moved[: bisect_right(moved, seq, key=itemgetter(0))]
+            if position in term.shared:
+                marks = _sharing(given[:place], moved)
+            else:
+                marks = self._newest(given[place - 1 : place], moved)
+            for mark in marks:
+                row, is_mobile = divmod(mark, 2)
+                if not 0 < self.ended[row] <= seq:
+                    yield RoomHolder(position, row, not 0 < self.answered[row] <= seq, bool(is_mobile))
+
+    def _newest(self, given: Sequence[int], moved: Sequence[RoomReassignment]) -> Sequence[int]:
+        """Return the mark of an unshared room's latest occupant, if any, whether by proposal or by correction."""
+        if moved and (not given or moved[-1].seq > self.decided[given[0] // 2]):
+            return [moved[-1].mark] if moved[-1].is_given else ()
+        return given
+
+    def note(self, seq: int) -> NonRequestEvent | None:
+        """Return the note for event `seq`, or None if the event concerns a request."""
+        return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
+
+    def rows_after(self, seq: int) -> set[int]:
+        """Return the rows of the requests that have events after `seq`."""
+        return {row for kind, row in zip(self.kinds[seq:], self.subjects[seq:], strict=True) if kind}
+
+    # -- batches
+
+    def hash_of(self, seq: int) -> bytes:
+        """Return the hash of the batch that contains event `seq`, as it appears in receipts."""
+        end = HASH_BYTES * bisect_right(self._batches, seq)
+        return bytes(self._hashes[end - HASH_BYTES : end]) or GENESIS_HASH
+
+    @property
+    def head(self) -> LogHead:
+        """The log position after the last batch applied."""
+        return (
+            LogHead(self.seq, self.epoch(self.seq), self.hash_of(self.seq), self.ts_us(self.seq)) if self.seq else EMPTY
+        )
+
+    def ts_us(self, seq: int) -> int:
+        """Return the log time of event `seq`."""
+        return self._times[bisect_right(self._batches, seq) - 1]
+
+    def epoch(self, seq: int) -> int:
+        """Return the epoch of event `seq`."""
+        return self.epochs[bisect_right(self.epochs, seq, key=itemgetter(0)) - 1][1]
+
+    def deadline_us(self, row: int) -> int:
+        """Return the log time by which a proposal must be answered, including extensions for server outages (R13)."""
+        decided, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
+        prolonged_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided)
+        return self.ts_us(decided) + hold_us + prolonged_us
+
+    def _extended_us(self, seq: int) -> int:
+        """Return the cumulative deadline extension up to event `seq`."""
+        return self._extensions[bisect_right(self._extensions, seq, key=itemgetter(0)) - 1][1]
+
+
+def _sharing(given: Sequence[int], moved: Sequence[RoomReassignment]) -> Iterable[int]:
+    """Return the marks of the requests assigned to a shared room, except those that a correction moved out."""
+    marks = dict.fromkeys(given)
+    for handover in moved:
+        if handover.is_given:
+            marks[handover.mark] = None
+        else:
+            del marks[handover.mark]
+    return marks

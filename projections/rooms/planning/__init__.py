@@ -1,0 +1,1 @@
+"""Dry runs of many requests on a copy of the state."""

@@ -1,0 +1,1 @@
+"""Allocation policies: pure functions that choose the rooms for a request."""

@@ -1,0 +1,113 @@
+"""Allocation policies: pure functions that choose the rooms for a request.
+
+A policy sees only the catalog, the free rooms and the request. Each decision records the number of its policy, and
+`reasons` reruns that policy to explain the decision. A released policy must therefore never change; add a new one with
+a new name and number instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import LAB, Catalog
+
+
+class RoomSelection(NamedTuple):
+    """The positions of the chosen rooms, as three disjoint sorted tuples. `mobile` lists classrooms used as labs."""
+
+    classrooms: tuple[int, ...]
+    labs: tuple[int, ...]
+    mobile: tuple[int, ...]
+
+
+Choose = Callable[[Catalog, int, int, int, bool], RoomSelection | None]
+"""(catalog, bitmask of free rooms, classrooms, labs, whether fewer are acceptable) -> rooms, or None for a denial."""
+
+
+class Policy(NamedTuple):
+    """An allocation policy. Events store its `number` instead of its `name`."""
+
+    number: int
+    name: str
+    choose: Choose
+
+
+def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> RoomSelection | None:
+    """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (A7).
+
+    - If there are too few rooms, return None. With `partial`, return the available rooms, classrooms first.
+    - All rooms come from the first building that has enough. If none has, take the first free rooms in the catalog.
+    """
+    free_classrooms = free & catalog.classrooms
+    free_labs = free & catalog.labs
+    classrooms_left = free_classrooms.bit_count()
+    real_labs = min(labs, free_labs.bit_count())
+    mobile = labs - real_labs
+    if classrooms + mobile > classrooms_left:
+        classrooms = min(classrooms, classrooms_left)
+        mobile = min(mobile, classrooms_left - classrooms)
+        if not partial or classrooms + mobile + real_labs == 0:
+            return None
+    needed = classrooms + mobile
+    # Skip the buildings before the first free room of the scarcer kind: they cannot satisfy the request.
+    scarce = free_labs if real_labs else free_classrooms
+    first = catalog.building_from[(scarce & -scarce).bit_length() - 1]
+    for _, base, building_classrooms, building_labs in catalog.buildings[first:]:
+        window = free >> base
+        here = window & building_classrooms
+        labs_here = window & building_labs
+        if labs_here.bit_count() >= real_labs and here.bit_count() >= needed:
+            chosen = _lowest(here, needed, base)
+            return RoomSelection(chosen[:classrooms], _lowest(labs_here, real_labs, base), chosen[classrooms:])
+    chosen = _lowest(free_classrooms, needed, 0)
+    return RoomSelection(chosen[:classrooms], _lowest(free_labs, real_labs, 0), chosen[classrooms:])
+
+
+def _lowest(rooms: int, count: int, base: int) -> tuple[int, ...]:
+    """Return the `count` lowest positions in `rooms`, each plus `base`. `rooms` must contain at least that many."""
+    if not count:
+        return ()
+    start = (rooms & -rooms).bit_length() - 1
+    run = (1 << count) - 1
+    if rooms >> start & run == run:
+        return tuple(range(base + start, base + start + count))
+    positions = []
+    base -= 1
+    for _ in range(count):
+        lowest = rooms & -rooms
+        positions.append(base + lowest.bit_length())
+        rooms ^= lowest
+    return tuple(positions)
+
+
+WHOLE_THEN_MOBILE: Final = "whole-then-mobile/1"
+
+POLICIES: Final[dict[str, Policy]] = {
+    policy.name: policy
+    for policy in (Policy(1, WHOLE_THEN_MOBILE, whole_then_mobile),)
+}  # fmt: skip
+
+BEST_FIT: Final = "best-fit/1"
+"""The name of the policy for requests with requirements (`projections.rooms.policies.best_fit`)."""
+
+POLICY_NAMES: Final[dict[int, str]] = {policy.number: policy.name for policy in POLICIES.values()} | {2: BEST_FIT}
+
+
+def corrected(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
+    """Apply a correction's moves to the rooms of an allocation.
+
+    A classroom that replaces a lab becomes a mobile lab.
+    """
+    classrooms: list[int] = []
+    labs: list[int] = []
+    mobile: list[int] = []
+    for position in (*rooms.classrooms, *rooms.labs, *rooms.mobile):
+        to = moved.get(position, position)
+        if to is None:
+            continue
+        if position in rooms.classrooms:
+            classrooms.append(to)
+        else:
+            (labs if catalog.rooms[to].kind == LAB else mobile).append(to)
+    return RoomSelection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile)))

@@ -1,0 +1,1 @@
+"""Queries over the read models, for commands and pages."""

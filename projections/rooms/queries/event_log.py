@@ -1,0 +1,125 @@
+"""Queries for the paged list of log events, newest first."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import islice
+from typing import Any, NamedTuple
+
+from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
+from projections.rooms.history.store import KINDS, NOTE, RequestHistory
+
+
+class LogEvent(NamedTuple):
+    """An event as shown in the list.
+
+    `request` is the number of the request that the event belongs to. For other events it is None, and `body` holds the
+    event's fields by name (`RequestHistory.notes`).
+    """
+
+    seq: int
+    epoch: int
+    ts_us: int
+    type: str
+    actor: str
+    request: int | None
+    body: Mapping[str, Any]
+
+
+class Leader(NamedTuple):
+    """The current primary, with the epoch and time at which it took that role."""
+
+    name: str
+    epoch: int
+    since_us: int
+
+
+class EventLogQuery:
+    """Look up and filter the events in a `RequestHistory`."""
+
+    def __init__(self, chronicle: RequestHistory) -> None:
+        self._chronicle = chronicle
+
+    def event(self, seq: int) -> LogEvent | None:
+        """Return the event with this sequence number, or None."""
+        history = self._chronicle
+        if not 1 <= seq <= history.seq:
+            return None
+        when = seq, history.epoch(seq), history.ts_us(seq)
+        if note := history.note(seq):
+            return LogEvent(*when, note.type, note.actor, None, dict(note.body))
+        kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
+        return LogEvent(*when, kind, self._actor(kind, row), history.decided[row], {})
+
+    def events(
+        self,
+        *,
+        types: Collection[str] | None = None,
+        faculty_ids: Collection[int] | None = None,
+        before: int | None = None,
+        limit: int = 50,
+    ) -> Sequence[LogEvent]:
+        """Return up to `limit` events, newest first.
+
+        `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `before` is an exclusive
+        upper limit for the sequence number.
+        """
+        last = self._chronicle.seq if before is None else min(before - 1, self._chronicle.seq)
+        found = islice(self._matching(last, types, faculty_ids), limit)
+        return [event for seq in found if (event := self.event(seq)) is not None]
+
+    def moves(self, seq: int) -> Iterator[tuple[str, str, str | None]]:
+        """Yield (program and section, old room, new room) for each change of a correction.
+
+        The new room is None if the old one was released.
+        """
+        history = self._chronicle
+        for _, row, room, to in (move for move in history.moves if move.seq == seq):
+            details, program = history.wish_of(row), history.program_of(row)
+            ids, group = history.terms[details.term].catalog.ids, details.fit.group if details.fit else ""
+            yield f"{program} {group}".rstrip(), ids[room], None if to is None else ids[to]
+
+    def moved(self, seq: int) -> Collection[int]:
+        """Return the distinct numbers of the requests (`RequestQuery.story`) that a correction changed."""
+        history = self._chronicle
+        return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
+
+    def leader(self) -> Leader | None:
+        """Return the primary as of the latest event.
+
+        Epochs that only changed the in-sync set do not reset `since_us`.
+        """
+        history = self._chronicle
+        for seq, epoch in reversed(history.epochs):
+            note = history.note(seq)
+            started = {} if note is None else dict(note.body)
+            if started.get("cause") not in ("shrink", "grow"):
+                return Leader(str(started.get("primary")), epoch, history.ts_us(seq))
+        return None
+
+    def _matching(
+        self, last: int, types: Collection[str] | None, faculty_ids: Collection[int] | None
+    ) -> Iterator[int]:
+        history = self._chronicle
+        kinds = {kind for kind, name in enumerate(KINDS) if kind != NOTE and (types is None or name in types)}
+        notes = {
+            number for number, note in enumerate(history.notes.values)
+            if faculty_ids is None and (types is None or note.type in types)
+        }  # fmt: skip
+        askers = {
+            number for number, asker in enumerate(history.askers.values)
+            if faculty_ids is None or asker.faculty_id in faculty_ids
+        }  # fmt: skip
+        for seq in range(last, 0, -1):
+            kind, subject = history.kinds[seq - 1], history.subjects[seq - 1]
+            if subject in notes if kind == NOTE else kind in kinds and history.asker[subject] in askers:
+                yield seq
+
+    def _actor(self, event_type: str, row: int) -> str:
+        """Return the actor of a request's event. This is its faculty (A18), except for expirations and releases."""
+        history = self._chronicle
+        if event_type == "Expired":
+            return SYSTEM_ACTOR
+        if event_type == "Released":
+            return history.release(row).actor
+        return faculty_actor(history.asker_of(row).faculty_id)

@@ -1,0 +1,141 @@
+"""Explain a request's result by rerunning its policy on the rooms that were free just before the decision."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.meeting_times import do_meet
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.policies.base import POLICIES, POLICY_NAMES, RoomSelection
+from projections.rooms.policies.best_fit import BY_FIT, available, choose, index_of, kept_away, suited
+from projections.rooms.taken import UnavailableRooms, taken_for
+
+WHOLE: Final = "whole"
+MOBILE: Final = "mobile"
+FEWER: Final = "fewer"
+NOT_ENOUGH: Final = "not_enough"
+"""Values of `ResultExplanation.code`: all rooms; all rooms, some as mobile labs; fewer rooms, as the request allowed;
+no rooms.
+"""
+
+NEAR_US: Final = 60_000_000
+OTHERS_MAX: Final = 20
+LOOKED_AT_MAX: Final = 1_000
+
+
+class ResultExplanation(NamedTuple):
+    """The explanation of a result: the rooms that were requested, free and granted.
+
+    A room is suitable if it meets the requirements in `fit`.
+
+    - `free_classrooms`, `free_labs`: suitable rooms that were free, including joined rooms
+    - `classrooms`, `labs`, `mobile`: rooms granted
+    - `missing`: how many of the requested rooms were not available
+    - `building`: the building of all granted rooms; None if there are no rooms or several buildings
+    - `others`: up to OTHERS_MAX other requests for the term that were pending or were decided in the preceding minute,
+      by number, newest first
+    - `shared`: for an all-week request, suitable rooms that were free only at some times
+    - `kept`, `kept_for`: suitable free rooms reserved for other faculties, and the names of those faculties
+    - `taken`, `taken_more`: if rooms were missing, some suitable rooms with the requests that occupied them, and the
+      number of further such rooms
+    """
+
+    code: str
+    asked_classrooms: int
+    asked_labs: int
+    free_classrooms: int
+    free_labs: int
+    classrooms: int
+    labs: int
+    mobile: int
+    missing: int
+    building: str | None
+    others: Sequence[int]
+    fit: Requirements | None = None
+    shared: int = 0
+    kept: int = 0
+    kept_for: Sequence[str] = ()
+    taken: Sequence[UnavailableRooms] = ()
+    taken_more: int = 0
+
+
+def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
+    """Explain the result of the request with this number. Raises KeyError if there is no such request."""
+    row = chronicle.row_of(number)
+    if row is None:
+        raise KeyError(number)
+    details = chronicle.wish_of(row)
+    term = chronicle.terms[details.term]
+    catalog = term.catalog_at(number)
+    holders = list(chronicle.holders(term, number - 1))
+    hours = (details.fit or ANY).times
+    taken = catalog.mask(holder.position for holder in holders if do_meet(chronicle.hours(holder.row), hours))
+    empty = catalog.every & ~(taken | term.closed_at(number - 1))
+    faculty_id = chronicle.asker_of(row).faculty_id
+    free = empty & catalog.open_to(faculty_id)
+    policy = POLICIES.get(POLICY_NAMES[details.policy], BY_FIT)
+    chosen = choose(policy, catalog, free, *details[1:4], details.fit) or _NOTHING
+    # For a denied request, find the rooms that it would have received as a partial request.
+    as_partial = details.classrooms, details.labs, True, details.fit
+    most = chosen if chosen != _NOTHING else choose(policy, catalog, free, *as_partial) or _NOTHING
+    missing = details.classrooms + details.labs - sum(map(len, most))
+    suitable, kept, labs = free, empty, catalog.labs
+    if details.fit is not None:
+        suitable, kept = (available(catalog, rooms, details.fit) for rooms in (free, empty))
+        labs = index_of(catalog).labs
+    kept &= kept_away(catalog, faculty_id, details.labs, details.fit or ANY) if catalog.kept else 0
+    allowed = catalog.open_to(faculty_id)
+    by_hour = catalog.mask(holder.position for holder in holders if chronicle.hours(holder.row)) & allowed
+    occupied = suited(catalog, details.fit or ANY) & ~available(catalog, free, details.fit or ANY) & allowed
+    occupants, more_occupied = taken_for(chronicle, catalog, holders, details, occupied) if missing else ((), 0)
+    waiting = {holder.row for holder in holders if holder.waits}
+    return ResultExplanation(
+        code=_code(chosen, missing),
+        asked_classrooms=details.classrooms,
+        asked_labs=details.labs,
+        free_classrooms=(suitable & ~labs).bit_count(),
+        free_labs=(suitable & labs).bit_count(),
+        classrooms=len(chosen.classrooms),
+        labs=len(chosen.labs),
+        mobile=len(chosen.mobile),
+        missing=missing,
+        building=_building(catalog, chosen),
+        others=_others(chronicle, row, details.term, waiting),
+        fit=details.fit,
+        shared=(suited(catalog, details.fit or ANY) & by_hour).bit_count() if missing and not hours else 0,
+        kept=kept.bit_count(),
+        kept_for=catalog.keepers(kept),
+        taken=occupants,
+        taken_more=more_occupied,
+    )
+
+
+_NOTHING: Final = RoomSelection((), (), ())
+
+
+def _code(chosen: RoomSelection, missing: int) -> str:
+    if chosen == _NOTHING:
+        return NOT_ENOUGH
+    if missing:
+        return FEWER
+    return MOBILE if chosen.mobile else WHOLE
+
+
+def _building(catalog: Catalog, chosen: RoomSelection) -> str | None:
+    buildings = {catalog.building_at[position] for rooms in chosen for position in rooms}
+    return catalog.buildings[buildings.pop()].name if len(buildings) == 1 else None
+
+
+def _others(chronicle: RequestHistory, row: int, term: str, waiting: set[int]) -> Sequence[int]:
+    """Return the numbers of other requests for the term that were pending or decided shortly before `row`."""
+    since_us = chronicle.ts_us(chronicle.decided[row]) - NEAR_US
+    recent: set[int] = set()
+    for other in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):
+        if len(recent) == OTHERS_MAX or chronicle.ts_us(chronicle.decided[other]) < since_us:
+            break
+        if chronicle.wish_of(other).term == term:
+            recent.add(other)
+    return [chronicle.decided[other] for other in sorted(recent | waiting, reverse=True)[:OTHERS_MAX]]

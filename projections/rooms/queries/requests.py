@@ -1,0 +1,214 @@
+"""Query the lifecycle of requests: what was requested, what was proposed and how it ended."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
+from typing import NamedTuple
+
+from es.name_validation import plain
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
+
+
+class EventTime(NamedTuple):
+    """An event's sequence number and log time."""
+
+    seq: int
+    ts_us: int
+
+
+class EndEvent(NamedTuple):
+    """The event that ended a proposal or allocation: a release with its reason, or the closing of the term."""
+
+    seq: int
+    ts_us: int
+    actor: str
+    reason: str | None
+
+
+class CorrectionEvent(NamedTuple):
+    """An event that moved a request from `room` to `to`, or released `room` if `to` is None."""
+
+    seq: int
+    ts_us: int
+    actor: str
+    reason: str
+    room: str
+    to: str | None
+
+
+class RequestLifecycle(NamedTuple):
+    """The lifecycle of one request. Fields for steps that did not happen are None.
+
+    number                     the sequence number of the deciding event; unlike a transaction id, it is never reused
+    program                    the registered name
+    asked_as                   the name used in the request, or None if it is the same
+    classrooms, labs, mobile   the ids of the proposed rooms, even if the proposal was not accepted
+    fit                        the requirements for each room, if any
+    now                        the rooms after corrections, if there were any
+    decided                    when the rooms were proposed or the request was denied
+    deadline_us                the deadline for answering the proposal
+    answered                   when the faculty answered or the proposal expired
+    ended                      when the rooms were released or the term was closed
+    """
+
+    number: int
+    transaction_id: str
+    result: str
+    faculty_id: int
+    faculty: str
+    program_id: int
+    program: str
+    asked_as: str | None
+    term: str
+    asked_classrooms: int
+    asked_labs: int
+    partial: bool
+    classrooms: Sequence[str]
+    labs: Sequence[str]
+    mobile: Sequence[str]
+    decided: EventTime
+    deadline_us: int | None
+    answered: EventTime | None
+    ended: EndEvent | None
+    fit: Requirements | None = None
+    now: Sequence[str] | None = None
+    corrections: Sequence[CorrectionEvent] = ()
+
+    @property
+    def rooms(self) -> Sequence[str]:
+        """The request's current or last rooms."""
+        return (*self.classrooms, *self.mobile, *self.labs) if self.now is None else self.now
+
+    @property
+    def called(self) -> str:
+        """The display name: the program, followed by its section if it has one (`Física 02`)."""
+        return f"{self.program} {self.group}" if self.group else self.program
+
+    @property
+    def group(self) -> str:
+        """The section, or an empty string if the request named none."""
+        return self.fit.group if self.fit else ""
+
+    @property
+    def hours(self) -> Hours:
+        """The meeting times; empty for the whole week."""
+        return self.fit.times if self.fit else ()
+
+
+class RequestQuery:
+    """Look up and search request lifecycles in a `RequestHistory`."""
+
+    def __init__(self, chronicle: RequestHistory) -> None:
+        self._chronicle = chronicle
+
+    def story(self, number: int) -> RequestLifecycle | None:
+        """Return the request with this number, or None."""
+        row = self._chronicle.row_of(number)
+        return None if row is None else self._story(row)
+
+    def with_id(self, transaction_id: str) -> Sequence[RequestLifecycle]:
+        """Return all requests with this transaction id, which can recur across faculties and terms."""
+        return [self._story(row) for row in self._chronicle.rows_with(transaction_id)]
+
+    def search(
+        self,
+        *,
+        faculty_ids: Collection[int] | None = None,
+        program: str | None = None,
+        term: str | None = None,
+        results: Collection[str] | None = None,
+        before: int | None = None,
+        limit: int = 50,
+    ) -> Sequence[RequestLifecycle]:
+        """Return up to `limit` matching requests, newest first.
+
+        program   a substring of the program's name, or of its name and section, ignoring case and accents
+        before    only requests with a smaller number
+        """
+        history = self._chronicle
+        rows = history.rows_until(history.seq if before is None else before - 1)
+        matching = self._matching(rows, faculty_ids, program, term, results)
+        return [self._story(row) for row in islice(matching, limit)]
+
+    def _matching(
+        self, rows: int, faculty_ids: Collection[int] | None, program: str | None, term: str | None,
+        results: Collection[str] | None,
+    ) -> Iterator[int]:  # fmt: skip
+        past, part = self._chronicle, plain(program or "")
+        askers = {
+            number: (plain(asked_as), plain(past.programs[faculty_id, program_id]))
+            for number, (faculty_id, program_id, asked_as) in enumerate(past.askers.values)
+            if faculty_ids is None or faculty_id in faculty_ids
+        }  # fmt: skip
+        named = {number for number, names in askers.items() if any(part in name for name in names)}
+        wishes = {
+            number: plain(wish.fit.group) if wish.fit else ""
+            for number, wish in enumerate(past.wishes.values) if term in (None, wish.term)
+        }  # fmt: skip
+
+        def is_named(asker: int, group: str) -> bool:
+            return asker in named or (group != "" and any(part in f"{name} {group}" for name in askers[asker]))
+
+        codes = {code for code, result in enumerate(RESULTS) if results is None or result in results}
+        if askers and wishes:
+            for row in range(rows - 1, -1, -1):
+                asker, wish = past.asker[row], past.wish[row]
+                if past.result[row] in codes and asker in askers and wish in wishes and is_named(asker, wishes[wish]):
+                    yield row
+
+    def _story(self, row: int) -> RequestLifecycle:
+        past = self._chronicle
+        asker, wish, chosen, program = past.asker_of(row), past.wish_of(row), past.chosen(row), past.program_of(row)
+        names = past.terms[wish.term].catalog.names
+        result = RESULTS[past.result[row]]
+        ended = self._ending(row) if result in (RELEASED, CLOSED) else None
+        answered_seq = past.answered[row]
+        is_answered = result != DENIED and answered_seq and not (ended and ended.seq == answered_seq)
+        return RequestLifecycle(
+            number=past.decided[row],
+            transaction_id=past.transaction_id(row),
+            result=result,
+            faculty_id=asker.faculty_id,
+            faculty=past.faculties[asker.faculty_id],
+            program_id=asker.program_id,
+            program=program,
+            asked_as=None if asker.program == program else asker.program,
+            term=wish.term,
+            asked_classrooms=wish.classrooms,
+            asked_labs=wish.labs,
+            partial=wish.partial,
+            classrooms=names(chosen.classrooms),
+            labs=names(chosen.labs),
+            mobile=names(chosen.mobile),
+            decided=self._moment(past.decided[row]),
+            deadline_us=None if result == DENIED else past.deadline_us(row),
+            answered=self._moment(answered_seq) if is_answered else None,
+            ended=ended,
+            fit=wish.fit,
+            now=names(tuple(sorted(past.corrected[row]))) if row in past.corrected else None,
+            corrections=list(self._corrections(row)) if row in past.corrected else (),
+        )
+
+    def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
+        history = self._chronicle
+        ids = history.terms[history.wish_of(row).term].catalog.ids
+        for seq, _, room, to in (move for move in history.moves if move.row == row):
+            note = history.note(seq)
+            assert note is not None, "a correction is stored as a note"
+            to_id = None if to is None else ids[to]
+            yield CorrectionEvent(*self._moment(seq), note.actor, dict(note.body)["reason"], ids[room], to_id)
+
+    def _moment(self, seq: int) -> EventTime:
+        return EventTime(seq, self._chronicle.ts_us(seq))
+
+    def _ending(self, row: int) -> EndEvent:
+        history = self._chronicle
+        when = self._moment(history.ended[row])
+        if RESULTS[history.result[row]] == RELEASED:
+            return EndEvent(*when, *history.release(row))
+        closing = history.note(when.seq)
+        assert closing is not None, "an allocation ends with a release or with its term"
+        return EndEvent(*when, closing.actor, None)

@@ -1,0 +1,176 @@
+"""Query the state and occupants of a term's rooms as of any event."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import CLASSROOM, KINDS, Catalog, Room, positions_in
+from projections.rooms.domain.meeting_times import Hours, do_meet
+from projections.rooms.domain.name_matching import in_order
+from projections.rooms.history.store import RequestHistory
+
+FREE: Final = "free"
+HELD: Final = "held"
+TAKEN: Final = "taken"
+SHARED: Final = "shared"
+CLOSED: Final = "closed"
+"""Room states.
+
+free     available for requests
+held     held for a pending proposal
+taken    allocated for the whole week
+shared   allocated or held for some hours
+closed   closed by an operator, or part of a closed term
+"""
+
+STATES: Final = (FREE, HELD, TAKEN, SHARED, CLOSED)
+
+
+class RoomState(NamedTuple):
+    """A room and its state.
+
+    `request` is the number of the occupying request (see `RequestQuery.story`); None for a free, shared or closed room.
+    `mobile` is true for a classroom that serves as a lab.
+    """
+
+    room: Room
+    state: str
+    request: int | None = None
+    mobile: bool = False
+
+
+def _sort_key(state: RoomState) -> tuple[object, ...]:
+    return in_order(state.room.building), in_order(state.room.id)
+
+
+class RoomAssignment(NamedTuple):
+    """An entry in a room's history: a request that the room was proposed to, whether or not it accepted."""
+
+    term: str
+    request: int
+    mobile: bool
+
+
+class RoomOccupant(NamedTuple):
+    """A request that occupies a room during `hours` (empty: all week). `waits` is true for a pending proposal."""
+
+    hours: Hours
+    request: int
+    waits: bool
+
+
+class TermSpan(NamedTuple):
+    """A term's catalog and the events that opened and closed it. `closed_seq` is None while it is open."""
+
+    name: str
+    catalog: Catalog
+    opened_seq: int
+    closed_seq: int | None
+
+
+class RoomCounts(NamedTuple):
+    """The number of rooms of one kind in each state. `mobile` counts the held and taken ones that serve as labs."""
+
+    free: int
+    held: int
+    taken: int
+    closed: int
+    mobile: int
+    shared: int = 0
+
+
+class RoomStatusQuery:
+    """Room status queries on a `RequestHistory`. Methods report the state after event `seq`, by default the newest."""
+
+    def __init__(self, chronicle: RequestHistory) -> None:
+        self._chronicle = chronicle
+
+    def terms(self) -> Sequence[TermSpan]:
+        """Return all terms, including closed ones, in opening order."""
+        return [
+            TermSpan(term.name, term.catalog, term.opened_seq, term.closed_seq)
+            for term in self._chronicle.terms.values()
+        ]
+
+    def rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
+        """Return the state of a term's single rooms, in natural order of building and id.
+
+        The result is empty before the term was opened. Occupying a joined room occupies its parts. With `hours`, no
+        room is SHARED: a room is taken or held if it is occupied at any of those hours. Raise KeyError for an unknown
+        term.
+        """
+        found, seq = self._chronicle.terms[term], self._chronicle.seq if seq is None else seq
+        if seq < found.opened_seq:
+            return []
+        catalog = found.catalog_at(seq)
+        if found.closed_seq is not None and seq >= found.closed_seq:
+            return sorted((RoomState(room, CLOSED) for room in catalog.single), key=_sort_key)
+        rooms = {room.id: RoomState(room, FREE) for room in catalog.single}
+        for position in positions_in(found.closed_at(seq) & catalog.every):
+            rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], CLOSED)
+        for position, row, waits, mobile in self._chronicle.holders(found, seq):
+            number, own_hours = self._chronicle.decided[row], self._chronicle.hours(row)
+            if not do_meet(own_hours, hours):
+                continue
+            given = catalog.rooms[position]
+            for room in given.parts or (given.id,):
+                if own_hours and not hours:
+                    rooms[room] = RoomState(rooms[room].room, SHARED)
+                else:
+                    rooms[room] = RoomState(rooms[room].room, HELD if waits else TAKEN, number, mobile)
+        return sorted(rooms.values(), key=_sort_key)
+
+    def tenants(self, term: str, seq: int | None = None) -> Mapping[str, Sequence[RoomOccupant]]:
+        """Return the occupants of each occupied single room, ordered by meeting time.
+
+        Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
+        """
+        history, found = self._chronicle, self._chronicle.terms[term]
+        tenants: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
+        for position, row, waits, _ in history.holders(found, history.seq if seq is None else seq):
+            given = found.catalog.rooms[position]
+            for room in given.parts or (given.id,):
+                tenants[room].append(RoomOccupant(history.hours(row), history.decided[row], waits))
+        return {room: sorted(occupants) for room, occupants in tenants.items()}
+
+    def groups(self, term: str) -> Collection[int]:
+        """Return the numbers of a term's confirmed requests with meeting times. Raise KeyError for an unknown term."""
+        return {one.request for those in self.tenants(term).values() for one in those if one.hours and not one.waits}
+
+    def counts(self, term: str, seq: int | None = None) -> Mapping[str, RoomCounts]:
+        """Count single rooms by state, for each kind in `catalog.KINDS`. Raise KeyError for an unknown term."""
+        rooms = self.rooms(term, seq)
+        states = Counter((state.room.kind, state.state) for state in rooms)
+        mobile = sum(state.mobile for state in rooms)
+        return {
+            kind: RoomCounts(
+                states[kind, FREE], states[kind, HELD], states[kind, TAKEN], states[kind, CLOSED],
+                mobile if kind == CLASSROOM else 0, states[kind, SHARED],
+            )
+            for kind in KINDS
+        }  # fmt: skip
+
+    def closing(self, term: str, room: str) -> int | None:
+        """Return the event that closed a room, or None if it is not closed. Raise KeyError for an unknown term."""
+        found = self._chronicle.terms[term]
+        return found.closed_since(found.catalog.ids.index(room)) if room in found.catalog.ids else None
+
+    def history(self, room: str) -> Sequence[RoomAssignment]:
+        """Return every request that was assigned this room, a part of it or a joined room containing it, in log order.
+
+        The room may be named by a former name.
+        """
+        history, found = self._chronicle, set[tuple[int, RoomAssignment]]()
+        for term in history.terms.values():
+            if (wanted := term.position_of(room)) is None:
+                continue
+            for position, bits in enumerate(term.catalog.bits):
+                if bits & term.catalog.bits[wanted]:
+                    given = [(history.decided[mark // 2], mark) for mark in term.given.get(position, ())]
+                    found |= {
+                        (seq, RoomAssignment(term.name, history.decided[mark // 2], bool(mark % 2)))
+                        for seq, mark in (*given, *term.marks(position))
+                    }
+        return [tenure for _, tenure in sorted(found)]

@@ -1,0 +1,124 @@
+"""Query the weekly timetable of a term, room, building or program."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
+from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
+from projections.rooms.queries.room_status import RoomOccupant, RoomStatusQuery
+from projections.rooms.weeks import Weeks
+
+DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
+
+
+class Meeting(NamedTuple):
+    """A program's weekly meeting in a room.
+
+    day          0 for Monday; None if the room is allocated for the whole week
+    start, end   minutes since midnight
+    seats        the requested enrollment, or 0 if none was given
+    request      the request's number (see `RequestQuery.story`)
+    waits        true for a pending proposal
+    weeks        the bit set of term weeks; 0 for all
+    """
+
+    day: int | None
+    start: int
+    end: int
+    room: Room
+    program: str
+    group: str
+    seats: int
+    faculty: str
+    request: int
+    waits: bool = False
+    weeks: Weeks = 0
+
+    @property
+    def minutes(self) -> int:
+        """The duration of the meeting."""
+        return self.end - self.start
+
+
+def week_of(
+    chronicle: RequestHistory, term: str, seq: int | None = None, *,
+    room: str | None = None, building: str | None = None, program: str | None = None,
+) -> Sequence[Meeting]:  # fmt: skip
+    """Return a term's meetings by day and time, optionally filtered by room, building or registered program name.
+
+    The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
+    state. Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
+    """
+    found = chronicle.terms[term]
+    if seq is None:
+        seq = found.last_seq
+    rooms = {
+        one.id: one for one in found.catalog.single
+        if building in (None, one.building) and room in (None, one.id)
+    }  # fmt: skip
+    tenants = RoomStatusQuery(chronicle).tenants(term, seq)
+    return sorted(
+        (
+            meeting for one in rooms.keys() & tenants.keys() for tenant in tenants[one]
+            for meeting in _meetings(chronicle, rooms[one], tenant) if program in (None, meeting.program)
+        ),
+        key=_sort_key,
+    )  # fmt: skip
+
+
+class OpeningHours(NamedTuple):
+    """The extent of a timetable grid.
+
+    `start` and `end` are the earliest start and latest end of any meeting, in minutes since midnight. `days` counts the
+    days from Monday on.
+    """
+
+    start: int
+    end: int
+    days: int
+
+
+def opening_of(chronicle: RequestHistory, term: str) -> OpeningHours | None:
+    """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
+    fits = {chronicle.wish_of(row).fit for row in _active_rows(chronicle, term)}
+    found = [(*divmod(start, SLOTS_A_DAY), end - start) for fit in fits if fit for start, end in meetings(fit.hours)]
+    if not found:
+        return None
+    first, last = min(start for _, start, _ in found), max(start + length for _, start, length in found)
+    return OpeningHours(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
+
+
+def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
+    """Return the sorted registered names of the programs that have rooms in a term."""
+    return sorted({chronicle.program_of(row) for row in _active_rows(chronicle, term)}, key=in_order)
+
+
+def _active_rows(chronicle: RequestHistory, term: str) -> Iterator[int]:
+    """Return the rows of the requests that have rooms in a term, or had them when it was closed."""
+    wishes = {number for number, wish in enumerate(chronicle.wishes.values) if wish.term == term}
+    results = {RESULTS.index(result) for result in (HELD, CONFIRMED, CLOSED)}
+    rows = zip(chronicle.result, chronicle.wish, strict=True)
+    return (row for row, (result, wish) in enumerate(rows) if result in results and wish in wishes)
+
+
+def _meetings(chronicle: RequestHistory, room: Room, tenant: RoomOccupant) -> Iterator[Meeting]:
+    row = chronicle.row_of(tenant.request)
+    assert row is not None, "every occupied room belongs to a request"
+    fit, faculty = chronicle.wish_of(row).fit or ANY, chronicle.faculties[chronicle.asker_of(row).faculty_id]
+    about = room, chronicle.program_of(row), fit.group, fit.seats, faculty, tenant.request, tenant.waits, fit.weeks
+    if not tenant.hours:
+        yield Meeting(None, 0, DAY_MINUTES, *about)
+    for start, end in meetings(tenant.hours):
+        day, first = divmod(start, SLOTS_A_DAY)
+        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *about)
+
+
+def _sort_key(meeting: Meeting) -> tuple[object, ...]:
+    day = -1 if meeting.day is None else meeting.day
+    names = meeting.program, meeting.group, meeting.room.id
+    return day, meeting.start, meeting.end, *map(in_order, names)

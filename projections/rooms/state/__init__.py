@@ -1,0 +1,1 @@
+"""The write model: the current state on which commands are decided."""

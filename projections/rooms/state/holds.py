@@ -1,0 +1,147 @@
+"""Holds: rooms reserved for proposals that await an answer, indexed by transaction and by deadline (A9)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from heapq import heapify, heappop, heappush
+from itertools import chain
+
+from es.codec import Plain
+from projections.rooms.events import Reserved, plain
+from projections.rooms.state.term import RoomSet, Term
+
+_ENDED_SLACK = 64
+
+
+@dataclass(slots=True, eq=False)
+class Hold:
+    """The rooms of a term that are held for one transaction since event `seq`.
+
+    `expiry_us` is the deadline minus all extensions granted before the hold began. Use `Holds.deadline_us` to get the
+    actual deadline.
+    """
+
+    request_id: str | bytes
+    reserved: Reserved
+    term: Term
+    rooms: RoomSet
+    seq: int
+    expiry_us: int
+    ended: bool = False
+
+
+class Holds:
+    """The active holds of all terms.
+
+    Deadlines are stored relative to a shared offset, so extending all of them is a single addition. An ended hold stays
+    in the heap until it reaches the top, or until ended holds outnumber active ones.
+    """
+
+    __slots__ = ("_ended", "_extended_us", "_heap", "_holds", "_live")
+
+    def __init__(self) -> None:
+        self._holds: dict[str | bytes, tuple[Hold, ...]] = {}
+        self._heap: list[tuple[int, int, Hold]] = []
+        self._live = 0
+        self._ended = 0
+        self._extended_us = 0
+
+    def __len__(self) -> int:
+        """Return the number of active holds."""
+        return self._live
+
+    def find(self, faculty_id: int, request_id: str | bytes) -> Hold | None:
+        """Return the active hold of a transaction, or None."""
+        for hold in self._holds.get(request_id, ()):
+            if hold.reserved.faculty_id == faculty_id:
+                return hold
+        return None
+
+    def find_all(self, request_id: str | bytes) -> tuple[Hold, ...]:
+        """Return the active holds with this request id, across all faculties."""
+        return self._holds.get(request_id, ())
+
+    def deadline_us(self, hold: Hold) -> int:
+        """Return the log time at which the hold expires (A9)."""
+        return hold.expiry_us + self._extended_us
+
+    def begin(
+        self, request_id: str | bytes, reserved: Reserved, term: Term, rooms: RoomSet, seq: int, deadline_us: int
+    ) -> None:
+        """Add a hold."""
+        hold = Hold(request_id, reserved, term, rooms, seq, deadline_us - self._extended_us)
+        others = self._holds.get(request_id)
+        if others is None:
+            self._holds[request_id] = (hold,)
+        else:
+            assert self.find(reserved.faculty_id, request_id) is None, "the transaction already has a hold"
+            self._holds[request_id] = (*others, hold)
+        self._live += 1
+        heappush(self._heap, (hold.expiry_us, seq, hold))
+
+    def end(self, faculty_id: int, request_id: str | bytes) -> Hold:
+        """Remove an active hold and return it."""
+        holds = self._holds.pop(request_id)
+        for hold in holds:
+            if hold.reserved.faculty_id == faculty_id:
+                break
+        else:
+            raise AssertionError(f"faculty {faculty_id} has no hold with the id {request_id!r}")
+        if len(holds) > 1:
+            self._holds[request_id] = tuple(other for other in holds if other is not hold)
+        hold.ended = True
+        self._live -= 1
+        self._ended += 1
+        if self._ended > self._live + _ENDED_SLACK:
+            self._forget_ended()
+        return hold
+
+    def of_term(self, term: Term) -> list[Hold]:
+        """Return the active holds of a term."""
+        return [hold for hold in chain.from_iterable(self._holds.values()) if hold.term is term]
+
+    def end_term(self, term: Term) -> list[Hold]:
+        """Remove all holds of a term and return them."""
+        holds = self.of_term(term)
+        for hold in holds:
+            self.end(hold.reserved.faculty_id, hold.request_id)
+        return holds
+
+    def extend(self, by_us: int) -> None:
+        """Postpone all deadlines by `by_us` (R13)."""
+        self._extended_us += by_us
+
+    def next_deadline_us(self) -> int | None:
+        """Return the earliest deadline, or None if there are no holds."""
+        heap = self._heap
+        while heap and heap[0][2].ended:
+            heappop(heap)
+            self._ended -= 1
+        return heap[0][0] + self._extended_us if heap else None
+
+    def are_overdue(self, now_us: int) -> bool:
+        """Return whether any hold has reached its deadline."""
+        deadline_us = self.next_deadline_us()
+        return deadline_us is not None and deadline_us <= now_us
+
+    def due(self, now_us: int, holds_max: int) -> list[Hold]:
+        """Return up to `holds_max` expired holds, earliest deadline first, without removing them."""
+        taken: list[tuple[int, int, Hold]] = []
+        while len(taken) < holds_max:
+            deadline_us = self.next_deadline_us()
+            if deadline_us is None or deadline_us > now_us:
+                break
+            taken.append(heappop(self._heap))
+        for place in taken:
+            heappush(self._heap, place)
+        return [hold for _, _, hold in taken]
+
+    def _forget_ended(self) -> None:
+        self._heap = [place for place in self._heap if not place[2].ended]
+        heapify(self._heap)
+        self._ended = 0
+
+    def to_plain(self) -> Plain:
+        """Return all active holds with their deadlines as plain data, ordered by sequence number."""
+        live = sorted(chain.from_iterable(self._holds.values()), key=lambda hold: hold.seq)
+        return tuple((hold.seq, hold.request_id, plain(hold.reserved), self.deadline_us(hold)) for hold in live)

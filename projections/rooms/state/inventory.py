@@ -1,0 +1,310 @@
+"""The write model: the current state of the rooms application, and how each event updates it.
+
+Each term tracks its occupied rooms. A transaction is stored as a hold until it is answered, and as a compact outcome
+afterwards. `record` cannot reject an event: an event that is inconsistent with the state fails an assertion and stops
+the process.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+import msgpack
+
+from es.codec import Plain
+from es.machine import Event
+from es.replication.deduplication import SessionTable
+from projections.rooms import events
+from projections.rooms.catalog_rows import CatalogRows
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.transaction_ids import act_key, session_key, taker_of
+from projections.rooms.policies.base import corrected
+from projections.rooms.state import outcomes
+from projections.rooms.state.holds import Hold, Holds
+from projections.rooms.state.outcomes import TermOperation, TransactionOutcome
+from projections.rooms.state.quota_usage import QuotaUsage
+from projections.rooms.state.term import ClosedTermTotals, RoomSet, Term, TransactionKey
+from projections.rooms.upcast import UPCASTER
+
+Body = tuple[Any, ...]
+Recorder = Callable[[Event, Body, int, int], None]
+
+
+_VERSIONS = events.VERSIONS
+_ADDED = events.ADDED
+
+
+class CurrentAllocation(NamedTuple):
+    """The rooms currently allocated to or held for a transaction.
+
+    `is_held` is true while the proposal is unanswered. Empty `hours` mean all week.
+    """
+
+    faculty_id: int
+    request_id: str | bytes
+    program_id: int
+    positions: tuple[int, ...]
+    is_held: bool
+    hours: Hours = ()
+
+    @property
+    def verb(self) -> str:
+        """The phrase that precedes the program's name in a refusal about one of these rooms."""
+        return "it is held for" if self.is_held else "it belongs to"
+
+
+class Inventory:
+    """The state that results from all recorded events. Only `record` modifies it.
+
+    `shares` tracks quota usage per faculty and program. `to_plain` omits it so that stored logs produce the same plain
+    state as in older versions; `snapshot.save` includes it.
+    """
+
+    def __init__(self) -> None:
+        self.catalogs: dict[str, bytes] = {}
+        """The packed rows of every catalog ever adopted, by id. Open terms share the unpacked catalogs."""
+        self.faculties: dict[int, str] = {}
+        self.programs: dict[tuple[int, int], str] = {}
+        """The registered (first) name of each program, by faculty id and program id."""
+        self.asked_as: dict[tuple[int, int], str] = {}
+        """The latest name used by each program, if it differs from the registered name."""
+        self.terms: dict[str, Term] = {}
+        self.closed_terms: dict[str, ClosedTermTotals] = {}
+        self.holds = Holds()
+        self.sessions = SessionTable()
+        self.shares = QuotaUsage()
+        self._terms_by_number: dict[int, Term] = {}
+        self._recorders: dict[str, Recorder] = {
+            "CatalogAdopted": self._catalog_adopted,
+            "TermOpened": self._term_opened,
+            "TermRelisted": self._term_relisted,
+            "TermClosed": self._term_closed,
+            "FacultyRegistered": self._faculty_registered,
+            "ProgramRegistered": self._program_registered,
+            "Reserved": self._reserved,
+            "Denied": self._denied,
+            "Confirmed": self._confirmed,
+            "Rejected": self._rejected,
+            "Expired": self._expired,
+            "Released": self._released,
+            "Corrected": self._corrected,
+            "AlertRaised": self._alert_raised,
+        }
+
+    @property
+    def terms_ever(self) -> int:
+        """The number of terms opened so far, which is also the number of the latest term."""
+        return len(self.terms) + len(self.closed_terms)
+
+    def term_numbered(self, number: int) -> Term:
+        """Return the open term with this number."""
+        return self._terms_by_number[number]
+
+    def add_term(self, term: Term) -> None:
+        """Add an open term."""
+        self.terms[term.name] = self._terms_by_number[term.number] = term
+
+    def finished(self, faculty_id: int, request_id: str | bytes) -> TransactionOutcome | None:
+        """Return the outcome of a transaction, or None if it is unknown, still pending or in a closed term."""
+        packed = self.sessions.get(session_key(faculty_id, request_id))
+        return None if packed is None else outcomes.unpack(packed)
+
+    def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
+        """Yield the confirmed allocations of a term, followed by its holds."""
+        for (faculty_id, request_id), stored in self.confirmed(term):
+            yield CurrentAllocation(
+                faculty_id, request_id, stored.program_id, stored.positions, is_held=False, hours=stored.hours
+            )
+        for hold in self.holds.of_term(term):
+            r = hold.reserved
+            positions = r.classrooms + r.labs + r.mobile
+            yield CurrentAllocation(r.faculty_id, hold.request_id, r.program_id, positions, is_held=True, hours=r.times)
+
+    def confirmed(
+        self, term: Term, faculty_id: int | None = None
+    ) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+        """Yield the transactions with unreleased confirmed rooms in a term, in the order in which they got the rooms.
+
+        `faculty_id` restricts the result to one faculty.
+        """
+        for key in term.each_taker():
+            taker = taker_of(key, term.long_ids)
+            if faculty_id in (None, taker[0]):
+                stored = self.finished(*taker)
+                assert stored is not None, "an allocation in an open term has no stored outcome"
+                if not stored.released_seq:
+                    yield taker, stored
+
+    def act(self, actor: str, request_id: str | bytes) -> TermOperation | None:
+        """Return the record of an earlier administrative command on an open term, such as a correction, or None."""
+        packed = self.sessions.get(act_key(actor, request_id))
+        return None if packed is None else outcomes.unpack_act(packed)
+
+    def record(self, event: Event, seq: int, ts_us: int) -> None:
+        """Apply one event to the state. Raises UnknownEvent."""
+        name, version, _, _, body = event
+        if version != _VERSIONS.get(name):
+            added = _ADDED.get((name, version))  # fast path, equivalent to the upcaster
+            body = UPCASTER.current(name, version, body) if added is None else body + added
+        self._recorders[name](event, body, seq, ts_us)
+
+    def _catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        catalog_id, *rows = body
+        self.catalogs[catalog_id] = msgpack.packb(rows)
+
+    def catalog(self, catalog_id: str) -> Catalog:
+        """Return a previously adopted catalog by its id."""
+        for term in reversed(self.terms.values()):
+            if term.catalog.catalog_id == catalog_id:
+                return term.catalog
+        catalog = Catalog.from_rows(self._rows(catalog_id))
+        assert catalog.catalog_id == catalog_id, "the stored catalog does not match its id"
+        return catalog
+
+    def _rows(self, catalog_id: str) -> CatalogRows:
+        return CatalogRows(*msgpack.unpackb(self.catalogs[catalog_id], use_list=False))
+
+    def _term_opened(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        opened = events.TermOpened._make(body)
+        assert opened.number == self.terms_ever + 1 and opened.term not in self.closed_terms
+        term = Term(opened.term, opened.number, self.catalog(opened.catalog_id))
+        self.add_term(term)
+        self.sessions.open_scope(term.number)
+        if events.is_operator(event.actor):
+            term.is_listed, term.opener = True, ()
+            self._store_command(event, TermOperation(seq, term.number, opened.catalog_id))
+
+    def _term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        number, catalog_id, listed_id, _ = body
+        term = self._terms_by_number[number]
+        term.relist(self.catalog(catalog_id))
+        self._store_command(event, TermOperation(seq, number, listed_id))
+
+    def _corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        number, changes, closed, reopened, _ = body
+        term = self._terms_by_number[number]
+        moved: dict[TransactionKey, dict[int, int | None]] = {}
+        for faculty_id, request_id, room, to in changes:
+            moved.setdefault((faculty_id, request_id), {})[room] = to
+        changed = []
+        for taker, rooms in moved.items():
+            key = session_key(*taker)
+            stored = self.finished(*taker)
+            assert stored is not None and stored.ending == outcomes.CONFIRMED and not stored.released_seq
+            now = corrected(term.catalog, stored.rooms, rooms)
+            before, after = (rooms_of(term, *selection, stored.hours) for selection in (stored.rooms, now))
+            changed.append((before, after, taker))
+            self.sessions.replace(key, outcomes.pack_corrected(stored, now))
+        term.correct(changed, term.catalog.mask(closed), term.catalog.mask(reopened))
+        self._store_command(event, TermOperation(seq, number, None, changes))
+
+    def _store_command(self, event: Event, act: TermOperation) -> None:
+        """Store the record of an administrative command until its term is closed, so that retries can be answered."""
+        self.sessions.add(act.term, act_key(event.actor, event.request_id), outcomes.pack_act(act))
+
+    def _term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        term = self._terms_by_number.pop(body[0])
+        del self.terms[term.name]
+        self.closed_terms[term.name] = term.closure(seq)
+        for hold in self.holds.end_term(term):
+            self.shares.end_hold(hold.reserved.faculty_id)
+        self.sessions.close_scope(term.number)
+        self.shares.forget(term.number)
+        for share in term.opener or ():
+            share.open_terms -= 1
+
+    def _faculty_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        faculty_id, name = body
+        self.faculties[faculty_id] = name
+
+    def _program_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        faculty_id, program_id, name = body
+        program = faculty_id, program_id
+        registered = self.programs.get(program)
+        if registered is None:
+            self.programs[program] = name
+            self.shares.of(faculty_id, program_id)[0].programs += 1
+        elif name == registered:
+            self.asked_as.pop(program, None)
+        else:
+            self.asked_as[program] = name
+
+    def _reserved(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        reserved = body if isinstance(body, events.Reserved) else events.Reserved._make(body)
+        term = self._terms_by_number[reserved.term]
+        rooms = rooms_of(term, reserved.classrooms, reserved.labs, reserved.mobile, reserved.times)
+        term.hold(rooms)
+        pair = self.shares.begin(term.number, reserved.faculty_id, reserved.program_id)
+        pair[0].held += 1
+        term.begin(pair)
+        self.holds.begin(event.request_id, reserved, term, rooms, seq, ts_us + reserved.hold_ms * 1_000)
+
+    def _denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        denied = events.Denied._make(body)
+        pair = self.shares.begin(denied.term, denied.faculty_id, denied.program_id)
+        self._terms_by_number[denied.term].begin(pair)
+        key = session_key(denied.faculty_id, event.request_id)
+        self.sessions.add(denied.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied))
+
+    def _confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        hold = self.holds.end(body[0], event.request_id)
+        self.shares.end_hold(body[0])
+        key = session_key(body[0], event.request_id)
+        hold.term.confirm(hold.rooms, (body[0], event.request_id))
+        self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
+
+    def _rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self._drop(self.holds.end(body[0], event.request_id), outcomes.REJECTED, seq)
+
+    def _expired(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self._drop(self.holds.end(body[0], event.request_id), outcomes.EXPIRED, seq)
+
+    def _drop(self, hold: Hold, ending: int, seq: int) -> None:
+        hold.term.drop_hold(hold.rooms)
+        self.shares.end_hold(hold.reserved.faculty_id)
+        key = session_key(hold.reserved.faculty_id, hold.request_id)
+        self.sessions.add(hold.term.number, key, outcomes.pack_ended(ending, seq, hold.reserved))
+
+    def _released(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        stored = self.finished(body[0], event.request_id)
+        assert stored is not None and stored.ending == outcomes.CONFIRMED and not stored.released_seq
+        term = self._terms_by_number[stored.term]
+        rooms = stored.now or (stored.classrooms, stored.labs, stored.mobile)
+        term.release(rooms_of(term, *rooms, stored.hours))
+        self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, stored))
+
+    def _alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        code, name = body
+        term = self.terms.get(name)
+        if term is not None:
+            term.alerts.add(code)
+
+    def to_plain(self) -> Plain:
+        """Return the state as plain data, sorted at every level so that equal histories produce equal data.
+
+        A program has a fourth field only if its latest name differs from its registered name.
+        """
+        asked_as = {program: (name,) for program, name in self.asked_as.items()}
+        return (
+            tuple((catalog_id, *self._rows(catalog_id).to_plain()) for catalog_id in sorted(self.catalogs)),
+            tuple(sorted(self.faculties.items())),
+            tuple((*ids, name, *asked_as.get(ids, ())) for ids, name in sorted(self.programs.items())),
+            tuple(term.to_plain() for _, term in sorted(self._terms_by_number.items())),
+            tuple((name, *closure) for name, closure in sorted(self.closed_terms.items())),
+            self.holds.to_plain(),
+            self.sessions.to_plain(),
+        )
+
+
+def rooms_of(
+    term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
+) -> RoomSet:
+    """Build the `RoomSet` for the given positions. A joined room counts once for each of its parts."""
+    catalog = term.catalog
+    mask = catalog.mask(classrooms + labs + mobile)
+    if catalog.is_joined:
+        lent = catalog.singles(mobile)
+        return RoomSet(mask, catalog.singles(classrooms) + lent, catalog.singles(labs), lent, hours)
+    return RoomSet(mask, len(classrooms) + len(mobile), len(labs), len(mobile), hours)

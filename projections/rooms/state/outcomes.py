@@ -1,0 +1,146 @@
+"""Compact records of completed transactions, kept to answer retries idempotently (A10)."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+import msgpack
+
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.requirements import ANY, OLDER_LENGTHS, Requirements
+from projections.rooms.events import Denied, Reserved, fit_of
+from projections.rooms.policies.base import RoomSelection
+
+DENIED: Final = 0
+CONFIRMED: Final = 1
+REJECTED: Final = 2
+EXPIRED: Final = 3
+
+_pack = msgpack.Packer(use_bin_type=True).pack
+
+
+class TransactionOutcome(NamedTuple):
+    """A completed transaction. The requested values are kept to distinguish a retry from a conflicting request.
+
+    - `ending`: DENIED, CONFIRMED, REJECTED or EXPIRED
+    - `seq`: the event that completed it
+    - `classrooms`, `labs`, `mobile`: the room positions, if it was confirmed
+    - `released_seq`: the event that released the rooms, or 0
+    - `fit`: the request's requirements
+    - `now`: the three position lists after corrections; None if there were no corrections
+    """
+
+    ending: int
+    seq: int
+    program_id: int
+    term: int
+    asked_classrooms: int
+    asked_labs: int
+    partial: bool
+    classrooms: tuple[int, ...] = ()
+    labs: tuple[int, ...] = ()
+    mobile: tuple[int, ...] = ()
+    released_seq: int = 0
+    fit: Requirements = ANY
+    now: tuple[tuple[int, ...], tuple[int, ...], tuple[int, ...]] | None = None
+
+    @property
+    def hours(self) -> Hours:
+        """The meeting times of the allocation; empty means all week."""
+        return self.fit.times
+
+    @property
+    def rooms(self) -> RoomSelection:
+        """The current rooms including corrections, or the last rooms if they were released."""
+        return RoomSelection(*(self.now or (self.classrooms, self.labs, self.mobile)))
+
+    @property
+    def positions(self) -> tuple[int, ...]:
+        """The positions in `rooms` as a single tuple."""
+        classrooms, labs, mobile = self.rooms
+        return classrooms + labs + mobile
+
+
+_RELEASED: Final = TransactionOutcome._fields.index("released_seq")
+_PLAIN_FIELDS: Final = _RELEASED + 1
+_FIT_LENGTHS: Final = OLDER_LENGTHS[1:]
+"""The possible lengths of a packed `Requirements`, from which trailing default values are omitted."""
+
+
+def _packed(stored: TransactionOutcome) -> bytes:
+    """Pack an outcome, omitting trailing defaults so that every release produces the same bytes."""
+    fit: tuple[Any, ...] = next((stored.fit[:end] for end in _FIT_LENGTHS if stored.fit[end:] == ANY[end:]), stored.fit)
+    fields: tuple[Any, ...] = stored[:_PLAIN_FIELDS]
+    if stored.now is not None:
+        fields += fit, stored.now
+    elif stored.fit != ANY:
+        fields += (fit,)
+    data: bytes = _pack(fields)
+    return data
+
+
+class TermOperation(NamedTuple):
+    """The record of an administrative command on a term (ABR or CAM), kept to answer retries.
+
+    `seq` is its event. `listed_id` is the catalog id of the submitted room list, if any, and `changes` holds the moves
+    of a correction (`events.Moved`).
+    """
+
+    seq: int
+    term: int
+    listed_id: str | None
+    changes: tuple[Any, ...] = ()
+
+
+def pack_act(act: TermOperation) -> bytes:
+    """Serialize the record of an administrative command."""
+    data: bytes = _pack(act)
+    return data
+
+
+def unpack_act(data: bytes) -> TermOperation:
+    """Deserialize the output of `pack_act`."""
+    return TermOperation(*msgpack.unpackb(data, use_list=False))
+
+
+def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
+    """Pack the outcome `kept` with its corrected rooms."""
+    return _packed(kept._replace(now=rooms))
+
+
+def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
+    """Pack the outcome of a confirmed transaction."""
+    r = reserved
+    if fit := fit_of(r):
+        asked = r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial
+        return _packed(TransactionOutcome(CONFIRMED, seq, *asked, r.classrooms, r.labs, r.mobile, fit=fit))
+    data: bytes = _pack(
+        (
+            CONFIRMED, seq, r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial,
+            r.classrooms, r.labs, r.mobile,
+        )
+    )  # fmt: skip
+    return data
+
+
+def pack_released(seq: int, kept: TransactionOutcome) -> bytes:
+    """Pack the outcome `kept`, marked as released by event `seq`."""
+    if kept.now is None and kept.fit == ANY:
+        data: bytes = _pack((*kept[:_RELEASED], seq))
+        return data
+    return _packed(kept._replace(released_seq=seq))
+
+
+def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
+    """Pack the outcome of a denied, rejected or expired transaction."""
+    fields = ending, seq, asked.program_id, asked.term, asked.asked_classrooms, asked.asked_labs, asked.partial
+    if fit := fit_of(asked):
+        return _packed(TransactionOutcome(*fields, fit=fit))
+    data: bytes = _pack(fields)
+    return data
+
+
+def unpack(data: bytes) -> TransactionOutcome:
+    """Deserialize a packed outcome."""
+    stored = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
+    return stored if stored.fit is ANY else stored._replace(fit=Requirements(*stored.fit))

@@ -1,0 +1,77 @@
+"""Serialize the state of the rooms application for snapshots, and restore it.
+
+Derived data is not saved. `load` rebuilds it by reapplying each allocation and hold to its term, which also asserts
+that no room was lost (A14).
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from es.codec import Plain
+from projections.rooms.events import Reserved
+from projections.rooms.state.inventory import Inventory, rooms_of
+from projections.rooms.state.term import ClosedTermTotals, Term
+
+LAYOUT: Final = 1
+"""The version of the snapshot format (`es.machine.Machine.layout`)."""
+
+
+def save(state: Inventory) -> Plain:
+    """Return everything that later events and decisions depend on. Equal histories produce equal data."""
+    programs = {pair: ids for ids, pair in state.shares.pairs.items()}
+    return (
+        tuple(sorted(state.catalogs.items())),
+        tuple(sorted(state.faculties.items())),
+        tuple(sorted(state.programs.items())),
+        tuple(sorted(state.asked_as.items())),
+        tuple((name, tuple(closure)) for name, closure in state.closed_terms.items()),
+        state.sessions.to_plain(),
+        state.shares.to_plain(),
+        tuple(
+            (
+                term.name, term.number, term.catalog.catalog_id, _bytes(term.closed), term.is_listed, term.transactions,
+                term.opener and programs[term.opener], tuple(taker for taker, _ in state.confirmed(term)),
+                tuple(sorted(term.alerts)),
+            )
+            for term in state.terms.values()
+        ),
+        state.holds.to_plain(),
+    )  # fmt: skip
+
+
+def load(saved: Any) -> Inventory:
+    """Rebuild the state from the output of `save`."""
+    state = Inventory()
+    catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds = saved
+    state.catalogs, state.faculties = dict(catalogs), dict(faculties)
+    state.programs, state.asked_as = dict(programs), dict(asked_as)
+    state.closed_terms = {name: ClosedTermTotals(*closure) for name, closure in closed_terms}
+    state.sessions.restore(sessions)
+    state.shares.restore(shares)
+    for name, number, catalog_id, closed, is_listed, transactions, opener, takers, alerts in terms:
+        own_name = name.encode().decode()  # copy: the original would pin the snapshot's memory around it
+        term = Term(own_name, number, state.catalog(catalog_id))
+        state.add_term(term)
+        term.closed = int.from_bytes(closed, "big")
+        term.free &= ~term.closed
+        term.is_listed, term.transactions = is_listed, transactions
+        term.opener = opener and state.shares.of(*opener)
+        for taker in takers:
+            stored = state.finished(*taker)
+            assert stored is not None, "an allocation in an open term has no stored outcome"
+            rooms = rooms_of(term, *stored.rooms, stored.hours)
+            term.hold(rooms)
+            term.confirm(rooms, taker)
+        term.alerts = set(alerts)
+    for seq, request_id, fields, deadline_us in holds:
+        reserved = Reserved(*fields)
+        term = state.term_numbered(reserved.term)
+        rooms = rooms_of(term, reserved.classrooms, reserved.labs, reserved.mobile, reserved.times)
+        term.hold(rooms)
+        state.holds.begin(request_id, reserved, term, rooms, seq, deadline_us)
+    return state
+
+
+def _bytes(rooms: int) -> bytes:
+    return rooms.to_bytes((rooms.bit_length() + 7) // 8, "big")

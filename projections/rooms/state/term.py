@@ -1,0 +1,292 @@
+"""The occupancy of one open term, with assertions that no room is lost or allocated twice (A14)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from es.codec import Plain
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.transaction_ids import has_digest, session_key
+from projections.rooms.state.quota_usage import Pair
+from projections.rooms.timetable import Timetable
+
+
+class RoomSet(NamedTuple):
+    """The rooms of one proposal or allocation, as a bitmask and as counts of single rooms by kind.
+
+    A mobile lab also counts as a classroom (A14). The rooms are occupied at `hours`, or all week if that is empty.
+    """
+
+    mask: int
+    classrooms: int
+    labs: int
+    mobile: int
+    hours: Hours = ()
+
+
+TransactionKey = tuple[int, str | bytes]
+"""The faculty id and request id that identify a transaction."""
+
+
+class Occupancy(NamedTuple):
+    """The number of single rooms of one kind in each state.
+
+    `shared` counts rooms that are occupied only at some times. `mobile` counts the held and confirmed rooms that serve
+    as labs; the other fields add up to the total.
+    """
+
+    free: int
+    held: int
+    confirmed: int
+    mobile: int
+    closed: int = 0
+    shared: int = 0
+
+
+class ClosedTermTotals(NamedTuple):
+    """The number of confirmed classrooms, confirmed labs and holds that ended when event `seq` closed a term.
+
+    Mobile labs count as classrooms, and a shared room counts once per allocation.
+    """
+
+    seq: int
+    classrooms: int
+    labs: int
+    holds: int
+
+
+class Term:
+    """The single rooms of a term, partitioned into free, held, confirmed, closed and shared (allocated by the hour).
+
+    Counters are maintained separately from these bitmasks. Every change asserts that both agree and that each room is
+    in exactly one set (conservation, A14).
+
+    - `timetable`: the shared rooms
+    - `takers`: the length-prefixed `session_key` of each transaction with an allocation, in the order in which they got
+      their rooms; it includes allocations that have since been released
+    - `long_ids`: the request ids for keys that contain only a digest
+    - `shared_classrooms`, `shared_labs`: single rooms allocated by the hour, counted once per allocation
+    - `transactions`: the number of stored transactions
+    - `opener`: the quota usage of the faculty and program whose request opened the term; None until that request is
+      recorded, and empty if an operator opened the term
+    - `is_listed`: whether an operator supplied the term's rooms, as opposed to the configuration
+    """
+
+    __slots__ = (
+        "alerts", "catalog", "closed", "confirmed", "confirmed_classrooms", "confirmed_labs", "free", "held",
+        "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "number", "opener",
+        "shared_classrooms", "shared_labs", "takers", "timetable", "transactions",
+    )  # fmt: skip
+
+    def __init__(self, name: str, number: int, catalog: Catalog) -> None:
+        self.name = name
+        self.number = number
+        self.catalog = catalog
+        self.free = catalog.every
+        self.held = 0
+        self.confirmed = 0
+        self.closed = 0
+        self.held_classrooms = 0
+        self.held_labs = 0
+        self.confirmed_classrooms = 0
+        self.confirmed_labs = 0
+        self.mobile = 0
+        self.holds = 0
+        self.transactions = 0
+        self.opener: Pair | tuple[()] | None = None
+        self.is_listed = False
+        self.timetable = Timetable()
+        self.shared_classrooms = 0
+        self.shared_labs = 0
+        self.takers = bytearray()
+        self.long_ids: dict[bytes, str] = {}
+        self.alerts: set[str] = set()
+
+    @property
+    def is_untouched(self) -> bool:
+        """Whether no event refers to a room position of this term yet, so that positions may still change."""
+        return not self.transactions and not self.closed
+
+    def begin(self, pair: Pair) -> None:
+        """Count a new transaction. The first one also charges the opening of the term to the quota usage `pair`."""
+        self.transactions += 1
+        if self.opener is None:
+            self.opener = pair
+            for share in pair:
+                share.open_terms += 1
+                share.terms_ever += 1
+
+    def free_at(self, hours: Hours) -> int:
+        """Return the rooms that are free at the given times, or all week if `hours` is empty."""
+        return self.free | self.timetable.free_at(hours) if hours else self.free
+
+    def hold(self, rooms: RoomSet) -> None:
+        """Mark free rooms as held."""
+        self.holds += 1
+        if rooms.hours:
+            self.timetable.take(rooms.mask, rooms.hours)
+            self.free &= ~rooms.mask
+        else:
+            self.free ^= rooms.mask
+            self.held |= rooms.mask
+            self.held_classrooms += rooms.classrooms
+            self.held_labs += rooms.labs
+            self.mobile += rooms.mobile
+        self._assert_conserved()
+
+    def relist(self, catalog: Catalog) -> None:
+        """Replace the catalog. Rooms that are in use must have the same positions in the new one."""
+        self.catalog = catalog
+        self.is_listed = True
+        self.closed &= catalog.every
+        self.free = self._unused()
+        self.alerts.clear()
+        self._assert_conserved()
+
+    def correct(self, changes: Sequence[tuple[RoomSet, RoomSet, TransactionKey]], closed: int, reopened: int) -> None:
+        """Apply a correction: `changes` holds (old rooms, new rooms, transaction); the other arguments are bitmasks."""
+        for before, _, _ in changes:
+            self._count(before, -1)
+            if before.hours:
+                self.timetable.leave(before.mask, before.hours)
+            else:
+                self.confirmed &= ~before.mask
+        for _, rooms, _ in changes:
+            self._count(rooms, 1)
+            if rooms.hours:
+                self.timetable.take(rooms.mask, rooms.hours)
+            else:
+                self.confirmed |= rooms.mask
+        changed = {session_key(*taker): rooms.mask for _, rooms, taker in changes}
+        unchanged = [key for key in self.each_taker() if key not in changed]
+        self.takers = bytearray()
+        for key in (*unchanged, *(key for key, mask in changed.items() if mask)):
+            self._add_taker(key)
+        self.closed = (self.closed | closed) & ~reopened
+        self.free = self._unused()
+        self.alerts.clear()
+        self._assert_conserved()
+
+    def each_taker(self) -> Iterator[bytes]:
+        """Yield the keys stored in `takers`."""
+        end = 0
+        while end < len(self.takers):
+            begin = end + 1
+            end = begin + self.takers[end]
+            yield bytes(self.takers[begin:end])
+
+    def _add_taker(self, key: bytes) -> None:
+        self.takers.append(len(key))
+        self.takers += key
+
+    def _unused(self) -> int:
+        return self.catalog.every & ~(self.held | self.confirmed | self.closed | self.timetable.rooms)
+
+    def _count(self, rooms: RoomSet, sign: int) -> None:
+        if rooms.hours:
+            self.shared_classrooms += sign * rooms.classrooms
+            self.shared_labs += sign * rooms.labs
+        else:
+            self.confirmed_classrooms += sign * rooms.classrooms
+            self.confirmed_labs += sign * rooms.labs
+            self.mobile += sign * rooms.mobile
+
+    def confirm(self, rooms: RoomSet, taker: TransactionKey = (0, "")) -> None:
+        """Turn held rooms into a confirmed allocation of the transaction `taker`."""
+        self._leave_hold(rooms)
+        key = session_key(*taker)
+        self._add_taker(key)
+        if isinstance(taker[1], str) and has_digest(key):
+            self.long_ids[key] = taker[1]
+        if rooms.hours:
+            self._count(rooms, 1)
+        else:
+            self.confirmed |= rooms.mask
+            self.confirmed_classrooms += rooms.classrooms
+            self.confirmed_labs += rooms.labs
+            self._assert_conserved()
+
+    def drop_hold(self, rooms: RoomSet) -> None:
+        """Free held rooms."""
+        self._leave_hold(rooms)
+        self._free(rooms)
+
+    def release(self, rooms: RoomSet) -> None:
+        """Free confirmed rooms."""
+        if rooms.hours:
+            self._count(rooms, -1)
+        else:
+            self.confirmed ^= rooms.mask
+            self.confirmed_classrooms -= rooms.classrooms
+            self.confirmed_labs -= rooms.labs
+        self._free(rooms)
+
+    def closure(self, seq: int) -> ClosedTermTotals:
+        """Return the counts to record if event `seq` closes the term now."""
+        classrooms, labs = self.shared_classrooms, self.shared_labs
+        return ClosedTermTotals(seq, self.confirmed_classrooms + classrooms, self.confirmed_labs + labs, self.holds)
+
+    def _leave_hold(self, rooms: RoomSet) -> None:
+        self.holds -= 1
+        if not rooms.hours:
+            self.held ^= rooms.mask
+            self.held_classrooms -= rooms.classrooms
+            self.held_labs -= rooms.labs
+
+    def _free(self, rooms: RoomSet) -> None:
+        if rooms.hours:
+            self.free |= self.timetable.leave(rooms.mask, rooms.hours)
+        else:
+            self.free |= rooms.mask
+            self.mobile -= rooms.mobile
+        self.alerts.clear()
+        self._assert_conserved()
+
+    def _assert_conserved(self) -> None:
+        """Assert that every room is in exactly one of the five sets, and that the counters match the sets.
+
+        The total for classrooms follows from the other checks. `timetable` asserts that allocations of a shared room do
+        not overlap.
+        """
+        catalog, closed, shared = self.catalog, self.closed, self.timetable.rooms
+        free, held, confirmed = self.free | closed | shared, self.held, self.confirmed
+        held_total, confirmed_total = held.bit_count(), confirmed.bit_count()
+        assert (
+            not self.free & (closed | shared)
+            and not closed & shared
+            and free ^ held ^ confirmed == catalog.every
+            and free.bit_count() + held_total + confirmed_total == catalog.total
+            and held_total == self.held_classrooms + self.held_labs
+            and confirmed_total == self.confirmed_classrooms + self.confirmed_labs
+            and (free & catalog.labs).bit_count() + self.held_labs + self.confirmed_labs == catalog.labs_total
+        ), f"rooms of term {self.name!r} are not conserved"
+
+    def classrooms(self) -> Occupancy:
+        """Count the classrooms in each state, including mobile labs."""
+        return self._occupancy(self.catalog.classrooms, self.held_classrooms, self.confirmed_classrooms, self.mobile)
+
+    def labs(self) -> Occupancy:
+        """Count the labs in each state."""
+        return self._occupancy(self.catalog.labs, self.held_labs, self.confirmed_labs, 0)
+
+    def _occupancy(self, kind: int, held: int, confirmed: int, mobile: int) -> Occupancy:
+        free, closed, shared = ((rooms & kind).bit_count() for rooms in (self.free, self.closed, self.timetable.rooms))
+        return Occupancy(free, held, confirmed, mobile, closed, shared)
+
+    def to_plain(self) -> Plain:
+        """Return the term as plain data, with bitmasks as big-endian bytes.
+
+        The closed rooms are included only if an operator supplied or closed rooms, and the timetable only if any room
+        is shared.
+        """
+        size = (len(self.catalog.ids) + 7) // 8
+        by_operators = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()
+        shared = (self.timetable.to_plain(size),) if self.timetable.rooms else ()
+        return (
+            self.number, self.name, self.catalog.catalog_id,
+            self.held.to_bytes(size, "big"), self.confirmed.to_bytes(size, "big"),
+            self.held_classrooms, self.held_labs, self.confirmed_classrooms, self.confirmed_labs, self.mobile,
+            tuple(sorted(self.alerts)), *by_operators, *shared,
+        )  # fmt: skip
