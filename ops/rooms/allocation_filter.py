@@ -12,10 +12,9 @@ from es.name_validation import plain
 from ops.rooms.default_term import require_term
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, Command
-from projections.rooms.allocation_history import AllocationChange, AllocationHistory
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.allocations import CONFIRMED, Allocation
+from projections.rooms.queries.allocations import CONFIRMED, Allocation, AllocationChange, AllocationHistory
 
 _OPTIONS = (
     click.option("--term", type=NAME, help="Only this term."),

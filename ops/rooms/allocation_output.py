@@ -10,10 +10,9 @@ from ops.rooms.allocation_filter import AllocationFilter
 from ops.rooms.room_ranges import shortened
 from ops.terminal.output import TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
-from projections.rooms.allocation_history import AllocationChange
 from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.allocations import Allocation
+from projections.rooms.queries.allocations import Allocation, AllocationChange
 
 FIELDS: Final = tuple(Allocation.__dataclass_fields__)
 CHANGE_FIELDS: Final = AllocationChange._fields[1:]

@@ -12,8 +12,8 @@ from ops.rooms.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.allocation_output import print_allocations, print_records, time_cell
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
-from projections.rooms.allocation_history import AllocationHistory, TermSummary
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.allocations import AllocationHistory, TermSummary
 
 TERM_COLUMNS = ("term", "state", "opened", "closed", "allocations", "classrooms", "labs")
 TERM_FIELDS = (

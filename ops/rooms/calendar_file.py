@@ -9,12 +9,11 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Final
 
 from ops.terminal.output import printable
-from projections.rooms.domain.meeting_times import DAYS, clock
+from projections.rooms.domain.meeting_times import DAYS, clock, week_texts
 from projections.rooms.domain.name_matching import in_order
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting
 from projections.rooms.queries.utilization import Utilization
-from projections.rooms.weeks import week_texts
 
 LINE_BYTES_MAX: Final = 75
 _TIME: Final = "%Y%m%dT%H%M%S"

@@ -10,7 +10,6 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.registrar import NoReply, ask_servers
-from nodes.rooms.lists.former import SupersededAllocation
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest, Res
 from nodes.transport.curve import security_of
@@ -20,7 +19,7 @@ from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.output import count, in_a_row, printable
 from projections.rooms.commands import RELEASED
 from projections.rooms.domain.meeting_times import hours_in_short
-from projections.rooms.planning.preview import PreviewRow
+from projections.rooms.planning.preview import PreviewRow, SupersededAllocation
 
 
 def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:

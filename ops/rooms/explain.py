@@ -18,14 +18,12 @@ from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
 from ops.web.texts import texts_of
-from projections.rooms.domain.meeting_times import hour_texts, weeks_in
+from projections.rooms.domain.meeting_times import hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.explanations import ResultExplanation, reason_of
+from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, reason_of
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from projections.rooms.queries.room_status import CLOSED, RoomOccupant, RoomStatusQuery
-from projections.rooms.taken import BlockingRequest
-from projections.rooms.weeks import week_texts
 
 SHOWN_MAX = 10
 LANGUAGE = "en"

@@ -6,8 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from ops.web.texts import Translations
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, by_times, weeks_in
-from projections.rooms.weeks import Weeks, week_texts
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, Weeks, by_times, week_texts, weeks_in
 
 _TO: Final = "\N{EN DASH}"
 _JOINED: Final = f"\N{WORD JOINER}{_TO}\N{WORD JOINER}"

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import click
 
-from projections.rooms.domain.meeting_times import Hours, hours_in_short
-from projections.rooms.weeks import Weeks, week_texts, weeks_of
+from projections.rooms.domain.meeting_times import Hours, Weeks, hours_in_short, week_texts, weeks_of
 
 
 def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
-from projections.rooms.catalog_rows import Room
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.requirements import Requirements
 
 ACCEPTED: Final = "ACCEPTED"

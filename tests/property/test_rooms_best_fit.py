@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from projections.rooms.decisions.prechecks import no_such_room
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.no_such_room import no_such_room
 from projections.rooms.policies.best_fit import available, best_fit, suited
 from tests.unit.rooms.histories import LABELLED
 

@@ -26,14 +26,13 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
-from projections.rooms.catalog_rows import OwningFaculty
 from projections.rooms.commands import Answer, Change, CloseTerm, Correct, OpenTerm, RaiseAlert, Release, Reserve
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.catalog import OwningFaculty
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import VERSIONS
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.weeks import weeks_of
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 

@@ -17,10 +17,9 @@ from nodes.rooms.lists.term_weeks import RowWeeksParser
 from nodes.rooms.lists.timetable import RowTimesParser, with_checked_columns
 from nodes.rooms.lists.wish_columns import GROUP, SECTIONS, WEEKDAYS
 from nodes.rooms.lists.wish_rows import ParsedRequestRow, RequestRowParser
-from projections.rooms.domain.meeting_times import Hours, are_hours, in_order, meetings
+from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, in_order, meetings
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.weeks import Weeks, are_weeks
 
 
 class Section(NamedTuple):

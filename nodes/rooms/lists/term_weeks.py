@@ -15,7 +15,7 @@ from nodes.rooms.lists.tables import Row
 from nodes.rooms.lists.weekdays import AmbiguousText
 from nodes.rooms.lists.wish_columns import DATES, WEEKS
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
-from projections.rooms.weeks import Weeks, runs, week_set
+from projections.rooms.domain.meeting_times import Weeks, runs, week_set
 
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
 _WORDS: Final = re.compile(r"\b(?:weeks?|semanas?|wochen?|kw|semaines?|settiman[ae]|setman(?:a|es))\b\.?")

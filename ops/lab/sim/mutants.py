@@ -25,8 +25,7 @@ from projections.rooms.state import inventory
 from projections.rooms.state.holds import Holds
 from projections.rooms.state.inventory import Inventory
 from projections.rooms.state.outcomes import TermOperation, TransactionOutcome, pack_act
-from projections.rooms.state.term import RoomSet, Term
-from projections.rooms.timetable import Timetable
+from projections.rooms.state.term import RoomSet, Term, Timetable
 
 _decide = RoomsMachine.decide
 

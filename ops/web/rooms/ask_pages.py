@@ -34,10 +34,9 @@ from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Reserve
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.meeting_times import Hours, hour_texts, in_weeks
+from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, in_weeks, weeks_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.history.store import HELD
-from projections.rooms.weeks import Weeks, weeks_of
 
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"

@@ -11,14 +11,13 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
-from nodes.rooms.lists.former import ImportedRequest
 from nodes.rooms.lists.wishes import RequestImport
 from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.rooms.send_wishes import BulkSubmission, rehearsed
 from ops.terminal.exits import CommandExit
 from ops.web.people import SignedInUser
-from projections.rooms.planning.preview import PreviewRow
+from projections.rooms.planning.preview import ImportedRequest, PreviewRow
 
 
 @dataclass(slots=True)

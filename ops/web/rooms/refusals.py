@@ -17,8 +17,7 @@ from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words
 from ops.web.texts import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
-from projections.rooms.domain.meeting_times import hours_of, in_weeks
-from projections.rooms.weeks import weeks_of
+from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"

@@ -10,7 +10,6 @@ from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
-from nodes.rooms.lists.former import ImportedRequest, SupersededAllocation
 from nodes.rooms.lists.remarks import Diagnostic, Diagnostics
 from nodes.rooms.lists.sections import SkippedRow
 from nodes.rooms.lists.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
@@ -28,7 +27,7 @@ from ops.web.sessions import person_of
 from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.preview import PreviewRow
+from projections.rooms.planning.preview import ImportedRequest, PreviewRow, SupersededAllocation
 
 
 class SectionRow(NamedTuple):

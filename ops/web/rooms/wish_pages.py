@@ -20,7 +20,6 @@ from starlette.routing import BaseRoute, Route
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.lists.former import ImportedRequest
 from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.wishes import read_wishes
 from nodes.rooms.principals import Principal
@@ -46,7 +45,7 @@ from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, NO_SUCH_ROOM, Result
-from projections.rooms.planning.preview import PreviewRow
+from projections.rooms.planning.preview import ImportedRequest, PreviewRow
 
 PATH: Final = "/pedir/lista"
 

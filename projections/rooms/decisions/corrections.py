@@ -17,7 +17,7 @@ from projections.rooms.decisions.reserve import DecisionSettings, bad_name_resul
 from projections.rooms.decisions.validation import cut, term_reason
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.limits import CHANGES_MAX
-from projections.rooms.domain.meeting_times import Hours, do_meet, hour_texts
+from projections.rooms.domain.meeting_times import Hours, do_meet, hour_texts, week_texts
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.events import event_of
@@ -26,7 +26,6 @@ from projections.rooms.state import outcomes
 from projections.rooms.state.inventory import Inventory
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
-from projections.rooms.weeks import week_texts
 
 
 class _ResolvedChange(NamedTuple):

@@ -16,9 +16,9 @@ from projections.rooms.decisions.quotas import QuotaRefusal, lack_for_list
 from projections.rooms.decisions.reserve import DecisionSettings, adopting, bad_name_result, invalid, opening
 from projections.rooms.decisions.validation import cut, term_reason
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
+from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
-from projections.rooms.renames import perhaps_renamed, renamed
 from projections.rooms.state.inventory import CurrentAllocation, Inventory
 from projections.rooms.state.term import Term
 

@@ -14,7 +14,7 @@ from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
-from projections.rooms.decisions.prechecks import slip_in
+from projections.rooms.decisions.prechecks import no_such_room, slip_in
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
 from projections.rooms.decisions.validation import (
     bad_field,
@@ -31,7 +31,6 @@ from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
-from projections.rooms.no_such_room import no_such_room
 from projections.rooms.policies.base import Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
 from projections.rooms.state import outcomes

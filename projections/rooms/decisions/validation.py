@@ -17,9 +17,8 @@ from projections.rooms.domain.limits import (
     ROOMS_PER_REQUEST_MAX,
     TEXT_CHARS_MAX,
 )
-from projections.rooms.domain.meeting_times import HOURS_RULE, are_hours
+from projections.rooms.domain.meeting_times import HOURS_RULE, WEEKS_RULE, are_hours, are_weeks
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.weeks import WEEKS_RULE, are_weeks
 
 _ENGLISH: Final = {
     "salones": "classrooms",

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple
 
-from projections.rooms.domain.meeting_times import Hours, hour_texts, in_weeks
-from projections.rooms.weeks import Weeks, week_texts
+from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, in_weeks, week_texts
 
 
 class Requirements(NamedTuple):

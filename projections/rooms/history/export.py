@@ -9,8 +9,7 @@ from typing import Any, Final
 from es.codec import Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.catalog_rows import PLAIN_FIELDS, CatalogRows, Room
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, Room
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.policies.base import POLICY_NAMES

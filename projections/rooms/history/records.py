@@ -1,10 +1,18 @@
-"""The record types stored in a `RequestHistory`, and a table for interning them."""
+"""Record types of the request history: requests, terms, and the assignments of each room.
+
+Values that many requests share are interned.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from array import array
+from bisect import bisect_right
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from operator import itemgetter
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from es.codec import Plain
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import Requirements
 
 _Value = TypeVar("_Value", bound=Hashable)
@@ -104,3 +112,112 @@ class InternedValues(Generic[_Value]):
 
 
 Once = InternedValues
+
+
+class RoomReassignment(NamedTuple):
+    """A correction that assigned a room to a request or removed it. `mark` is encoded as in `TermRooms.given`."""
+
+    seq: int
+    mark: int
+    is_given: bool
+
+
+class TermRooms:
+    """The history of a term's rooms, which are identified by their position in the catalog.
+
+    `opened_seq` and `closed_seq` are event numbers; `closed_seq` is None while the term is open.
+
+    given    for each position, the requests that the room was proposed to, in order. Each is encoded as a "mark": twice
+             the request's row, plus one if the room serves as a mobile lab
+    moved    for each position, the corrections that affected the room, in order
+    shared   the positions of rooms that were ever allocated by the hour
+    former   the positions of renamed rooms, by former name
+    """
+
+    __slots__ = (
+        "_catalogs", "_closings", "closed_seq", "former", "given", "moved", "name", "opened_seq", "shared",
+    )  # fmt: skip
+
+    def __init__(self, name: str, catalog: Catalog, opened_seq: int) -> None:
+        self.name = name
+        self._catalogs = [(opened_seq, catalog)]
+        self.opened_seq = opened_seq
+        self.closed_seq: int | None = None
+        self.given: dict[int, array[int]] = {}
+        self.moved: dict[int, list[RoomReassignment]] = {}
+        self.shared: set[int] = set()
+        self.former: dict[str, int] = {}
+        self._closings = [(opened_seq, 0)]
+
+    def to_plain(self) -> Plain:
+        """Return the term as plain data for `from_plain`. Catalogs are referenced by id."""
+        return (
+            self.name, self.opened_seq, self.closed_seq, tuple(self.former.items()), tuple(sorted(self.shared)),
+            tuple((seq, catalog.catalog_id) for seq, catalog in self._catalogs),
+            tuple((seq, closed.to_bytes((closed.bit_length() + 7) // 8, "big")) for seq, closed in self._closings),
+            tuple((position, marks.tobytes()) for position, marks in self.given.items()),
+            tuple((position, tuple(handovers)) for position, handovers in self.moved.items()),
+        )  # fmt: skip
+
+    @classmethod
+    def from_plain(cls, plain: Any, catalogs: Mapping[str, Catalog]) -> TermRooms:
+        """Rebuild a term from the output of `to_plain`. `catalogs` maps catalog ids to catalogs."""
+        name, opened_seq, closed_seq, former, shared, listed, closings, given, moved = plain
+        term = cls(name, catalogs[listed[0][1]], opened_seq)
+        term.closed_seq, term.former, term.shared = closed_seq, dict(former), set(shared)
+        term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in listed]
+        term._closings = [(seq, int.from_bytes(closed, "big")) for seq, closed in closings]
+        term.given = {position: array("I", marks) for position, marks in given}
+        term.moved = {position: [RoomReassignment(*one) for one in handovers] for position, handovers in moved}
+        return term
+
+    @property
+    def catalog(self) -> Catalog:
+        """The newest catalog, which also contains the rooms of all earlier ones."""
+        return self._catalogs[-1][1]
+
+    @property
+    def last_seq(self) -> int | None:
+        """The last event before the term was closed; None while it is open."""
+        return None if self.closed_seq is None else self.closed_seq - 1
+
+    @property
+    def relisted_seqs(self) -> list[int]:
+        """The events that replaced the catalog."""
+        return [seq for seq, _ in self._catalogs[1:]]
+
+    def position_of(self, room: str) -> int | None:
+        """Return the position of the room with this current or former name, or None if the term never had one."""
+        return self.catalog.ids.index(room) if room in self.catalog.ids else self.former.get(room)
+
+    def catalog_at(self, seq: int) -> Catalog:
+        """Return the catalog in effect after event `seq`, or the first catalog if the term was not yet open."""
+        return self._catalogs[max(bisect_right(self._catalogs, seq, key=itemgetter(0)) - 1, 0)][1]
+
+    def relist(self, seq: int, catalog: Catalog, renamed: Iterable[int] = ()) -> None:
+        """Replace the catalog at event `seq`. `renamed` holds the positions of renamed rooms.
+
+        A closed room that the new catalog does not offer no longer counts as closed.
+        """
+        self.former |= {self.catalog.ids[position]: position for position in renamed}
+        self._catalogs.append((seq, catalog))
+        self._closings.append((seq, self._closings[-1][1] & catalog.every))
+
+    def closed_at(self, seq: int) -> int:
+        """Return the bit set of the rooms that were closed as of event `seq`."""
+        return self._closings[max(bisect_right(self._closings, seq, key=itemgetter(0)) - 1, 0)][1]
+
+    def closed_since(self, position: int) -> int | None:
+        """Return the event that closed a room, or None if the room is not closed now."""
+        since = None
+        for seq, closed in self._closings:
+            since = (since or seq) if closed >> position & 1 else None
+        return since
+
+    def close(self, seq: int, closed: int, reopened: int) -> None:
+        """Close and reopen rooms, given as bit sets, at event `seq`."""
+        self._closings.append((seq, (self._closings[-1][1] | closed) & ~reopened))
+
+    def marks(self, position: int) -> Iterator[tuple[int, int]]:
+        """Yield (event, mark) for each correction that moved a request into this room."""
+        return ((seq, mark) for seq, mark, is_given in self.moved.get(position, ()) if is_given)

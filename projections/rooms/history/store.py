@@ -19,8 +19,7 @@ from es.codec import GENESIS_HASH, HASH_BYTES, Batch, LogEntry, Plain
 from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.catalog_rows import CatalogRows
-from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.events import NAME
@@ -33,9 +32,9 @@ from projections.rooms.history.records import ReleaseRecord as ReleaseRecord
 from projections.rooms.history.records import RequestDetails as RequestDetails
 from projections.rooms.history.records import Requester as Requester
 from projections.rooms.history.records import RoomHolder as RoomHolder
+from projections.rooms.history.records import RoomReassignment
+from projections.rooms.history.records import TermRooms as TermRooms
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.term_rooms import RoomReassignment
-from projections.rooms.term_rooms import TermRooms as TermRooms
 from projections.rooms.upcast import record_of
 
 HELD: Final = "held"

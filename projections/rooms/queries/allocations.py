@@ -1,16 +1,26 @@
-"""A read model of every allocation ever confirmed (A17), built from a log's exported events.
+"""Query all allocations that were ever confirmed (A17), by term.
 
-Commands and pages get the same results from a `RequestHistory` instead (`projections.rooms.allocation_history`).
+Commands and pages read them from the request history. They can also be computed from the exported events of a log.
+
+Commands and pages get the same results from a `RequestHistory` instead (`projections.rooms.queries.allocations`).
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, Final
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import groupby, pairwise
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.events import faculty_actor
+from projections.rooms.history import store
+from projections.rooms.history.records import MoveRecord, TermRooms
+from projections.rooms.history.store import RESULTS, RequestHistory
+from projections.rooms.policies.base import RoomSelection, corrected
 
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
@@ -21,6 +31,10 @@ MOVED: Final = "moved"
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id. The pair may be reused after its term is closed (A10)."""
+
+ADDED: Final = "added"
+RENAMED: Final = "renamed"
+_NO_ROOMS: Final = RoomSelection((), (), ())
 
 
 @dataclass(slots=True)
@@ -198,3 +212,258 @@ def _transaction(body: Mapping[str, Any]) -> Transaction:
 def _end(allocation: Allocation, state: str, event: Mapping[str, Any], reason: str | None) -> None:
     allocation.state, allocation.ended, allocation.ended_by = state, event["ts"], event["actor"]
     allocation.reason = reason
+
+
+class TermSummary(NamedTuple):
+    """A term and the totals of its allocations, without released ones.
+
+    `opened` and `closed` are log times in µs. `classrooms` and `labs` count allocated single rooms; `totals` counts all
+    single rooms of the term, in the order of `catalog.KINDS`.
+    """
+
+    opened: int
+    closed: int | None
+    closed_by: str | None
+    allocations: int
+    classrooms: int
+    labs: int
+    totals: tuple[int, int]
+
+
+class AllocationChange(NamedTuple):
+    """The difference in one allocation's rooms between two events.
+
+    change          added, moved, renamed, released (some or all rooms) or closed (with its term)
+    before, after   room ids, as the rooms were named at the time
+    changed, ...    the log time in µs, sequence number, actor and reason of the last event that changed them
+    """
+
+    allocation: Allocation
+    change: str
+    before: Sequence[str]
+    after: Sequence[str]
+    changed: int
+    changed_seq: int
+    changed_by: str | None
+    change_reason: str | None
+
+
+class _Stage(NamedTuple):
+    """The rooms that an allocation has from the event `seq` until its next stage."""
+
+    seq: int
+    rooms: RoomSelection
+
+    @property
+    def positions(self) -> tuple[int, ...]:
+        return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
+
+    def names(self, term: TermRooms) -> tuple[str, ...]:
+        return term.catalog_at(self.seq).names(self.positions)
+
+    def overlapping(self, term: TermRooms, room: int) -> set[int]:
+        """Return the positions that share a single room with the position `room`, which may be a joined room."""
+        bits, wanted = term.catalog_at(self.seq).bits, term.catalog.bits[room]
+        return {position for position in self.positions if position == room or bits[position] & wanted}
+
+
+class AllocationHistory:
+    """Query the allocations in a request history. Create a new query after more events have been applied."""
+
+    def __init__(self, past: RequestHistory) -> None:
+        self._history = past
+        self._moves: defaultdict[int, list[MoveRecord]] = defaultdict(list)
+        for move in past.moves:
+            self._moves[move.row].append(move)
+
+    def all(self) -> Iterator[Allocation]:
+        """Yield all allocations, term by term, in the order in which they were confirmed."""
+        for name in self._history.terms:
+            yield from self.of(name)
+
+    def of(self, term: str, room: str | None = None) -> Iterator[Allocation]:
+        """Yield a term's allocations in the order in which they were confirmed, each with its latest rooms.
+
+        With `room`, yield only those whose latest rooms include it, a part of it, or a joined room that contains it.
+        """
+        rows = self._rows.get(term, ())
+        if room is not None:
+            rooms = self._history.terms[term]
+            if (position := rooms.position_of(room)) is None:
+                return iter(())
+            rows = [row for row in rows if self._stages(row)[-1].overlapping(rooms, position)]
+        return map(self._allocation, rows)
+
+    def room_history(self, term: str, room: str) -> Sequence[Allocation]:
+        """Return one entry for each period in which an allocation had a room, in the order in which they began.
+
+        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period. The rooms of a corrected
+        allocation have different periods, so its entries list only the room in question. Joined rooms and their parts
+        count as in `of`.
+        """
+        rooms = self._history.terms[term]
+        if (position := rooms.position_of(room)) is None:
+            return []
+        periods: list[Allocation] = []
+        for row in self._rows.get(term, ()):
+            stages = self._stages(row)
+            if len(stages) == 1:
+                periods += [self._allocation(row)] if stages[0].overlapping(rooms, position) else []
+                continue
+            began: dict[int, _Stage] = {}
+            for stage in stages:
+                held = stage.overlapping(rooms, position)
+                periods += [self._period(row, one, began.pop(one), stage.seq) for one in sorted(began.keys() - held)]
+                began = dict.fromkeys(sorted(held), stage) | began
+            periods += [self._period(row, one, start, None) for one, start in began.items()]
+        return sorted(periods, key=attrgetter("seq"))
+
+    def changes(
+        self, term: str, since_seq: int, room: str | None = None, *, every_step: bool = False
+    ) -> Sequence[AllocationChange]:
+        """Return the net change of each allocation of a term after the event `since_seq`, in the order of events.
+
+        With `every_step`, return each change separately, including those that were undone later. With `room`, return
+        only changes that affect that room.
+        """
+        rooms = self._history.terms[term]
+        position = None if room is None else rooms.position_of(room)
+        if room is not None and position is None:
+            return []
+        changes = []
+        for row in self._rows.get(term, ()):
+            timeline = self._timeline(row, rooms)
+            later = timeline[sum(stage.seq <= since_seq for stage in timeline) - 1 :]
+            steps = [step for step in pairwise(later) if _differ(*step, rooms, position)]
+            if every_step:
+                changes += [self._change(row, rooms, [step]) for step in steps]
+            elif _differ(later[0], later[-1], rooms, position):
+                changes.append(self._change(row, rooms, steps))
+        return sorted(changes, key=attrgetter("changed_seq"))
+
+    def use(self) -> Mapping[str, TermSummary]:
+        """Return the totals of all terms by name, in the order in which they were opened."""
+        history, released = self._history, RESULTS.index(store.RELEASED)
+        totals = {}
+        for name, term in history.terms.items():
+            catalog, closed_seq = term.catalog, term.closed_seq
+            kept = [self._stages(row)[-1].rooms for row in self._rows.get(name, ()) if history.result[row] != released]
+            totals[name] = TermSummary(
+                opened=history.ts_us(term.opened_seq),
+                closed=None if closed_seq is None else history.ts_us(closed_seq),
+                closed_by=None if closed_seq is None else self._cause(closed_seq)[0],
+                allocations=len(kept),
+                classrooms=sum(catalog.singles(rooms.classrooms + rooms.mobile) for rooms in kept),
+                labs=sum(catalog.singles(rooms.labs) for rooms in kept),
+                totals=(catalog.total - catalog.labs_total, catalog.labs_total),
+            )
+        return totals
+
+    @cached_property
+    def _rows(self) -> Mapping[str, Sequence[int]]:
+        """The rows of all allocations by term, in order of confirmation. A hold that ended with its term is not one."""
+        history, rows = self._history, defaultdict[str, list[int]](list)
+        confirmed, released, closed = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
+        for row, result in enumerate(history.result):
+            if result in (confirmed, released) or (result == closed and history.answered[row] != history.ended[row]):
+                rows[history.wish_of(row).term].append(row)
+        return {term: sorted(of_term, key=history.answered.__getitem__) for term, of_term in rows.items()}
+
+    def _stages(self, row: int) -> Sequence[_Stage]:
+        """Return an allocation's rooms at its confirmation and after each correction."""
+        stages = [_Stage(self._history.answered[row], self._history.chosen(row))]
+        if row in self._moves:
+            term = self._history.terms[self._history.wish_of(row).term]
+            for seq, moves in groupby(self._moves[row], key=attrgetter("seq")):
+                targets = {move.room: move.to for move in moves}
+                stages.append(_Stage(seq, corrected(term.catalog_at(seq), stages[-1].rooms, targets)))
+        return stages
+
+    def _timeline(self, row: int, term: TermRooms) -> Sequence[_Stage]:
+        """Return the stages of an allocation, with an empty one before and after them and one for each renaming."""
+        stages = [_Stage(0, _NO_ROOMS), *self._stages(row)]
+        if ended_seq := self._history.ended[row]:
+            stages.append(_Stage(ended_seq, _NO_ROOMS))
+        for seq in term.relisted_seqs:
+            index = sum(stage.seq < seq for stage in stages)
+            relisted = _Stage(seq, stages[index - 1].rooms)
+            if relisted.names(term) != stages[index - 1].names(term):
+                stages.insert(index, relisted)
+        return stages
+
+    def _cause(self, seq: int) -> tuple[str, str | None]:
+        """Return the actor and the reason of an event that began, changed or ended allocations."""
+        history = self._history
+        if (note := history.note(seq)) is not None:
+            return note.actor, dict(note.body).get("reason")
+        row = history.subjects[seq - 1]
+        return history.release(row) if seq == history.ended[row] else (faculty_actor(history.asker_of(row)[0]), None)
+
+    def _allocation(self, row: int) -> Allocation:
+        history = self._history
+        request, requester, program = history.wish_of(row), history.asker_of(row), history.program_of(row)
+        seq, stages, names = history.answered[row], self._stages(row), history.terms[request.term].catalog.names
+        classrooms, labs, mobile = stages[-1].rooms
+        allocation = Allocation(
+            request.term, requester.faculty_id, history.faculties[requester.faculty_id], requester.program_id, program,
+            history.transaction_id(row), list(names(classrooms)), list(names(labs)), list(names(mobile)),
+            history.ts_us(seq), history.epoch(seq), seq, history.hash_of(seq).hex(),
+        )  # fmt: skip
+        if requester.program != program:
+            allocation.asked_as = requester.program
+        if request.fit:
+            fit = request.fit.told()
+            allocation.hours, allocation.weeks = fit.get("hours", ()), fit.get("weeks", ())
+            allocation.group = fit.get("group")
+        if len(stages) > 1:
+            allocation.corrected = history.ts_us(stages[-1].seq)
+        if ended_seq := history.ended[row]:
+            allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
+            allocation.ended = history.ts_us(ended_seq)
+            allocation.ended_by, allocation.reason = self._cause(ended_seq)
+        return allocation
+
+    def _period(self, row: int, position: int, start: _Stage, end_seq: int | None) -> Allocation:
+        """Describe a period in which an allocation had the room at `position`; `end_seq` is a correction or None."""
+        history, seq = self._history, start.seq
+        catalog = history.terms[history.wish_of(row).term].catalog
+        classrooms, labs, mobile = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
+        period = replace(
+            self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile, corrected=None,
+            confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
+        )  # fmt: skip
+        for move in self._moves.get(row, ()):
+            if (move.seq, move.to) == (seq, position):
+                period.moved_from = catalog.ids[move.room]
+            elif (move.seq, move.room) == (end_seq, position):
+                period.state, period.ended = RELEASED if move.to is None else MOVED, history.ts_us(move.seq)
+                period.moved_to = None if move.to is None else catalog.ids[move.to]
+                period.ended_by, period.reason = self._cause(move.seq)
+        return period
+
+    def _change(self, row: int, term: TermRooms, steps: Sequence[tuple[_Stage, _Stage]]) -> AllocationChange:
+        """Describe the combined effect of some steps. Its cause is the last step that did more than rename rooms."""
+        before, after = steps[0][0], steps[-1][1]
+        old, new = set(before.positions), set(after.positions)
+        if not old:
+            change = ADDED
+        elif after.seq == term.closed_seq:
+            change = CLOSED
+        else:
+            change = RENAMED if new == old else RELEASED if new < old else MOVED
+        moves = [later.seq for earlier, later in steps if earlier.rooms != later.rooms]
+        seq = moves[-1] if moves else after.seq
+        return AllocationChange(
+            self._allocation(row), change, before.names(term), after.names(term),
+            self._history.ts_us(seq), seq, *self._cause(seq),
+        )  # fmt: skip
+
+
+def _differ(before: _Stage, after: _Stage, term: TermRooms, room: int | None) -> bool:
+    """Return whether two stages differ in their rooms or those rooms' names; with `room`, only in that position."""
+
+    def names(stage: _Stage) -> Mapping[int, str]:
+        ids = term.catalog_at(stage.seq).ids
+        return {one: ids[one] for one in (stage.positions if room is None else stage.overlapping(term, room))}
+
+    return names(before) != names(after)

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.renames import perhaps_renamed, renamed
 
 
 class CatalogPreview(NamedTuple):

@@ -6,12 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Weeks, meetings
 from projections.rooms.domain.name_matching import in_order
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
 from projections.rooms.queries.room_status import RoomOccupant, RoomStatusQuery
-from projections.rooms.weeks import Weeks
 
 DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
 

@@ -16,8 +16,7 @@ from es.codec import Plain
 from es.machine import Event
 from es.replication.deduplication import SessionTable
 from projections.rooms import events
-from projections.rooms.catalog_rows import CatalogRows
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.transaction_ids import act_key, session_key, taker_of
 from projections.rooms.policies.base import corrected

@@ -9,9 +9,8 @@ import pytest
 
 from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.wishes import RequestImport, read_wishes
-from projections.rooms.domain.meeting_times import hour_texts
+from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.weeks import week_texts
 from tests.unit.lists.files import workbook
 
 

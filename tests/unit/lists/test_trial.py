@@ -5,14 +5,13 @@ from __future__ import annotations
 from typing import Any
 from uuid import UUID, uuid5
 
-from nodes.rooms.lists.former import ImportedRequest
 from ops.rooms.send_wishes import outcome_of
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.preview import ImportPreview, PreviewRow
+from projections.rooms.planning.preview import ImportedRequest, ImportPreview, PreviewRow
 from tests.unit.rooms.driver import Driver, replays
 
 IDS = [f"{number:08}-0000-5000-8000-000000000000" for number in range(4)]

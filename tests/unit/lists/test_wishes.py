@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.former import ImportedRequest
 from nodes.rooms.lists.remarks import InvalidImportFile
 from nodes.rooms.lists.wishes import RequestImport, read_wishes
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.planning.preview import ImportedRequest
 from tests.unit.lists.files import workbook
 
 FACULTIES = {1: "Ingeniería", 2: "Artes"}

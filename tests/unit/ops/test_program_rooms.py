@@ -19,10 +19,9 @@ from ops.web.rooms.plan import RoomMaps
 from ops.web.texts import texts_of
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.weeks import weeks_of
 from tests.unit.rooms.driver import Driver
 
 ROOMS = [Room(f"A{number}", "classroom", "A", 45) for number in range(1, 5)] + [Room("203", "lab", "Ciencias", 20)]

@@ -17,10 +17,9 @@ from ops.web.rooms.refusals import in_words
 from ops.web.texts import texts_of
 from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.weeks import weeks_of
 from tests.unit.nodes.test_faculty_core import Faculty, only
 from tests.unit.rooms.driver import Driver, request
 

@@ -13,10 +13,9 @@ from icalendar import Calendar
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.weeks import weeks_of
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 

@@ -7,13 +7,12 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from projections.rooms.allocation_history import AllocationHistory
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, AllocationsFromExport
+from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, AllocationHistory, AllocationsFromExport
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
 

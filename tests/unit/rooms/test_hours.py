@@ -13,14 +13,21 @@ from ops.web.texts import texts_of
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import HOURS_RULE, Hours, do_meet, hour_texts, hours_of
+from projections.rooms.domain.meeting_times import (
+    HOURS_RULE,
+    WEEKS_RULE,
+    Hours,
+    do_meet,
+    hour_texts,
+    hours_of,
+    week_texts,
+    weeks_of,
+)
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
-from projections.rooms.state.term import Occupancy
-from projections.rooms.timetable import Timetable
-from projections.rooms.weeks import WEEKS_RULE, week_texts, weeks_of
+from projections.rooms.state.term import Occupancy, Timetable
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.test_campus import told
 

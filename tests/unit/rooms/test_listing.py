@@ -10,18 +10,17 @@ import pytest
 from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, ReadResult
 from es.replication.log_invariants import BrokenRule
-from projections.rooms.allocation_history import AllocationHistory
 from projections.rooms.audit.checker import ObservedAllocation, check_rooms
-from projections.rooms.catalog_rows import Room
 from projections.rooms.commands import CloseTerm, OpenTerm, Proposal, Release, Result, TermChangeResult
-from projections.rooms.domain.catalog import Catalog, default_catalog
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.name_matching import perhaps_renamed
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomAssignment, RoomStatusQuery
-from projections.rooms.renames import perhaps_renamed
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 

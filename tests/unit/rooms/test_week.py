@@ -6,13 +6,12 @@ import pytest
 
 from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import hours_of, week_texts, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.timetable import opening_of, programs_in, week_of
 from projections.rooms.queries.utilization import UtilizationQuery
-from projections.rooms.weeks import week_texts, weeks_of
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
