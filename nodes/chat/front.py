@@ -38,7 +38,7 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.replication.application import ApplicationFrontend, FrontendContext
-from nodes.transport.door import PeerSession
+from nodes.transport.listener import PeerSession
 from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, RegistryAnswer, RegistryCommand
 
 REGISTER_US: Final = 1_000_000

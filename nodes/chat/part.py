@@ -23,8 +23,8 @@ from nodes.process.loop import Loop
 from nodes.replication.metrics import ignored_family
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.door import Listener
-from nodes.transport.reopening import reopen
+from nodes.transport.listener import Listener
+from nodes.transport.rebind import reopen
 
 
 class ServiceContext(NamedTuple):

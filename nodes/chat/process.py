@@ -23,7 +23,7 @@ from nodes.replication import server
 from nodes.replication.application import Application
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.connection_bounds import connection_limits
+from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
 from projections.chat.registry import GroupRegistry
 

@@ -10,9 +10,9 @@ from es.replication.clock_reading import ClockReading
 from nodes.chat.roles import ROLES
 from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, hear, verb_of
 from nodes.keys.principals import Principal
-from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.encoding import Encoding, encode_map
-from nodes.transport.refusals import IDENTITY
+from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
+from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.token_bucket import TokenBucket
 
 REQUESTS_PER_S: Final = 50

@@ -1,4 +1,6 @@
-"""Authorization table: the requests that each kind of principal may send to each socket (nodes.transport.roles)."""
+"""Authorization table: the requests that each kind of principal may send to each socket
+(nodes.transport.authorization).
+"""
 
 from __future__ import annotations
 
@@ -24,7 +26,7 @@ from nodes.chat.wire import (
     Unfollow,
     Unlock,
 )
-from nodes.transport.roles import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
+from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.chat.registry import (
     BeginEpoch,
     Confirm,

@@ -20,8 +20,8 @@ from es.replication.effects import SendAnswers
 from es.replication.fold import Fold
 from es.replication.replica import Replica
 from nodes.process.loop import Loop
-from nodes.transport.door import Listener
-from nodes.transport.roles import RolePermissions
+from nodes.transport.authorization import RolePermissions
+from nodes.transport.listener import Listener
 from nodes.transport.sockets import Context
 
 

@@ -12,9 +12,9 @@ from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.heartbeats import HeartbeatSchedule
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.door import PEER_FULL, Listener
+from nodes.transport.listener import PEER_FULL, Listener
 from nodes.transport.sockets import Context
 
 
@@ -44,10 +44,10 @@ class ClientSockets:
         """Bind both sockets. May be called again after `close`."""
         context, own, security = self._context, self._own, self._authenticator.security
         door = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
-        self._beats = door(roles.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
+        self._beats = door(authorization.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
         self._doors.append(self._beats)
         requests = sockets.request_router(context, own.requests, security)
-        self._front.door = door(roles.REQUESTS, requests, on_ready=self._front.on_ready)
+        self._front.door = door(authorization.REQUESTS, requests, on_ready=self._front.on_ready)
         self._doors.append(self._front.door)
 
     def publish(self, now: ClockReading) -> None:

@@ -33,11 +33,11 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.calls import Reconnector
-from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.refusals import IDENTITY
+from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
+from nodes.transport.reconnect import Reconnector
+from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.sockets import Context, Socket
 
 TO_FOLLOWER: Final = (Batches, Mismatch, RolledBack)
@@ -80,19 +80,21 @@ class PeerLinks:
     def open(self) -> None:
         """Bind and connect all sockets. May be called again after `close`."""
         context, own, security = self._context, self._own, self._authenticator.security
-        self._batches = self._door(roles.BATCHES, sockets.batch_pub(context, own.batches, security))
-        self._beacons = self._door(roles.BEACONS, sockets.beacon_pub(context, own.beacons, security))
-        self._repair = self._door(roles.REPAIR, sockets.repair_router(context, own.repair, security), self._on_repair)
+        self._batches = self._door(authorization.BATCHES, sockets.batch_pub(context, own.batches, security))
+        self._beacons = self._door(authorization.BEACONS, sockets.beacon_pub(context, own.beacons, security))
+        self._repair = self._door(
+            authorization.REPAIR, sockets.repair_router(context, own.repair, security), self._on_repair
+        )
         witness = sockets.witness_dealer(context, self._config.witness.endpoint, security)
-        self._peers[WITNESS] = self._watch(witness, roles.WITNESS, principals.WITNESS)
+        self._peers[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS)
         for other in self._config.servers:
             if other.name != own.name:
                 peer = principals.server(other.name)
                 self._peers[other.name] = self._watch(
-                    sockets.repair_dealer(context, other.repair, peer, security), roles.REPAIR, peer
+                    sockets.repair_dealer(context, other.repair, peer, security), authorization.REPAIR, peer
                 )
-                self._watch(sockets.batch_sub(context, other.batches, peer, security), roles.BATCHES, peer)
-                self._watch(sockets.beacon_sub(context, other.beacons, peer, security), roles.BEACONS, peer)
+                self._watch(sockets.batch_sub(context, other.batches, peer, security), authorization.BATCHES, peer)
+                self._watch(sockets.beacon_sub(context, other.beacons, peer, security), authorization.BEACONS, peer)
 
     def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Listener:
         door = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
@@ -158,7 +160,7 @@ class PeerLinks:
             message = self._read(frames)
             if message is None:
                 continue
-            if roles.may_say_back(door, peer, message):
+            if authorization.may_say_back(door, peer, message):
                 self._deliver(message, sender, now)
             else:
                 self.ignored["not its own"] += 1
@@ -170,7 +172,9 @@ class PeerLinks:
             session, message = one.session, self._read(one.frames)
             if message is None:
                 continue
-            if session.peer is not None and not roles.may_say(roles.REPAIR, session.peer.principal, message):
+            if session.peer is not None and not authorization.may_say(
+                authorization.REPAIR, session.peer.principal, message
+            ):
                 self._repair.refuse(session, IDENTITY, type(message).__name__)
                 continue
             self._remember(session, message)

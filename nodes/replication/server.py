@@ -51,16 +51,22 @@ from nodes.replication.metrics import KernelMetrics
 from nodes.replication.progress import ProgressLogger
 from nodes.replication.server_status import ServerStatus
 from nodes.replication.snapshots.server import SnapshotManager
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.connection_bounds import connection_limits
+from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.reopening import reopen
+from nodes.transport.rebind import reopen
 
 if TYPE_CHECKING:
     from nodes.engine.jetstream import JetStreamLink
 
-DOORS: Final = (roles.REQUESTS, roles.HEARTBEATS, roles.BATCHES, roles.BEACONS, roles.REPAIR)
+DOORS: Final = (
+    authorization.REQUESTS,
+    authorization.HEARTBEATS,
+    authorization.BATCHES,
+    authorization.BEACONS,
+    authorization.REPAIR,
+)
 
 
 class Server:

@@ -26,13 +26,13 @@ from nodes.replication import register_file
 from nodes.replication.checkpoints.witness import WitnessCheckpoints
 from nodes.replication.datadir import register_path
 from nodes.replication.metrics import ignored_family
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.connection_bounds import connection_limits
+from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.door import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.refusals import IDENTITY
-from nodes.transport.reopening import reopen
+from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
+from nodes.transport.rebind import reopen
+from nodes.transport.rejection_log import IDENTITY
 
 SHELL_WHYS: Final = ("malformed", PEER_GONE)
 
@@ -94,7 +94,9 @@ class WitnessShell(Collector):
 
     def _open(self) -> None:
         router = sockets.witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
-        self._door = Listener(roles.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready)
+        self._door = Listener(
+            authorization.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready
+        )
 
     def _on_ready(self, _: ClockReading) -> None:
         assert self._door is not None
@@ -108,7 +110,9 @@ class WitnessShell(Collector):
             if message is None:
                 self.core.ignored["malformed"] += 1
                 continue
-            if session.peer is not None and not roles.may_say(roles.WITNESS, session.peer.principal, message):
+            if session.peer is not None and not authorization.may_say(
+                authorization.WITNESS, session.peer.principal, message
+            ):
                 self._door.refuse(session, IDENTITY, type(message).__name__)
                 continue
             for reply in self.checkpoints.on_message(route, message, now):
@@ -182,7 +186,9 @@ def run(config: ClusterConfig) -> None:
     security = security_of(config, principals.WITNESS)
     lock = DirectoryLock(config.witness.data)
     loop, context = Loop(), sockets.context()
-    authenticator = Authenticator(security, loop, context, roles.NODES_ALONE, connection_limits(roles.WITNESS))
+    authenticator = Authenticator(
+        security, loop, context, authorization.NODES_ALONE, connection_limits(authorization.WITNESS)
+    )
     shell = WitnessShell(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on

@@ -18,13 +18,13 @@ from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import fingerprint_of
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, read_clock
-from nodes.transport.connection_bounds import ConnectionLimits, wanted_limits
+from nodes.transport.authorization import RolePermissions, is_configured
+from nodes.transport.connection_limits import ConnectionLimits, wanted_limits
 from nodes.transport.curve import CurveSecurity, NoSecurity
-from nodes.transport.gate import ZapHandler
-from nodes.transport.inbound_bounds import ENDED_MAX, DroppedConnection, MonitoredListener
-from nodes.transport.refusals import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, RejectionLog
-from nodes.transport.roles import RolePermissions, is_configured
+from nodes.transport.inbound_limits import ENDED_MAX, DroppedConnection, MonitoredListener
+from nodes.transport.rejection_log import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, RejectionLog
 from nodes.transport.sockets import Context
+from nodes.transport.zap_handler import ZapHandler
 
 PEERS_MAX: Final = 10_000
 """Maximum number of entries in the cache of parsed User-Ids."""

@@ -19,7 +19,7 @@ from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_state
 from nodes.process.logs import logger
-from nodes.transport.gate import domain_of
+from nodes.transport.zap_handler import domain_of
 
 CURVE: Final = "curve"
 
@@ -42,7 +42,7 @@ class Security(Protocol):
     """Interface for securing a socket before it is bound or connected."""
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
-        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.roles."""
+        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.authorization."""
         ...
 
     def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:

@@ -3,7 +3,7 @@
 These sockets never block. Sending and receiving fail immediately with zmq.Again, and only the event loop waits. TCP
 keepalive detects peers that disappear without closing the connection. A ROUTER raises EHOSTUNREACH for an unknown peer
 instead of silently dropping the message. It also accepts any routing id that a peer requests, so listeners do not trust
-routing ids (nodes.transport.door).
+routing ids (nodes.transport.listener).
 
 ZeroMQ's own heartbeats are disabled. When a busy event loop lets a socket's queue fill up, they declare the unread
 connection dead, and the process then aborts once the queue has room or the peer resets (libzmq 4.3.5, assertions
@@ -29,7 +29,7 @@ from es.limits import BATCH_BYTES_MAX, FETCH_BYTES_MAX
 from nodes.keys.principals import WITNESS, Principal
 from nodes.process.errors import BindFailed
 from nodes.process.loop import Socket as Socket
-from nodes.transport import roles
+from nodes.transport import authorization
 
 MESSAGES_MAX: Final = 10_000
 """Default maximum number of messages queued per peer and direction."""
@@ -134,7 +134,7 @@ class SocketSecurity(Protocol):
     """Interface for securing a socket before it is bound or connected (see nodes.transport.curve)."""
 
     def listen(self, socket: Socket, door: str) -> None:
-        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.roles."""
+        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.authorization."""
         ...
 
     def call(self, socket: Socket, peer: Principal) -> None:
@@ -153,7 +153,7 @@ _CLIENTS_THREAD: Final = 0b10
 """Affinity masks for libzmq's I/O threads.
 
 Client connections have their own thread, so that a flood from a client does not delay messages between servers. Each
-socket must use exactly one thread, which nodes.transport.door_watch relies on.
+socket must use exactly one thread, which nodes.transport.listener_monitor relies on.
 """
 
 
@@ -197,7 +197,9 @@ def send_parts(socket: Socket, *parts: bytes) -> None:
 # --- requests: client → server, or another process
 
 
-def request_router(context: Context, endpoint: str, security: SocketSecurity, door: str = roles.REQUESTS) -> Socket:
+def request_router(
+    context: Context, endpoint: str, security: SocketSecurity, door: str = authorization.REQUESTS
+) -> Socket:
     """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.AFFINITY, _CLIENTS_THREAD)
@@ -265,7 +267,7 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 
 def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes a server's heartbeats to clients."""
-    return _pub(context, endpoint, roles.HEARTBEATS, security, BEATS_MAX)
+    return _pub(context, endpoint, authorization.HEARTBEATS, security, BEATS_MAX)
 
 
 def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
@@ -275,7 +277,7 @@ def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal
 
 def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's commit batches. Backups detect and repair dropped ones."""
-    return _pub(context, endpoint, roles.BATCHES, security, BATCH_FRAMES_MAX)
+    return _pub(context, endpoint, authorization.BATCHES, security, BATCH_FRAMES_MAX)
 
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -285,7 +287,7 @@ def batch_sub(context: Context, endpoint: str, peer: Principal, security: Socket
 
 def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's beacons. It is separate so that large batches cannot delay them."""
-    return _pub(context, endpoint, roles.BEACONS, security, BEATS_MAX)
+    return _pub(context, endpoint, authorization.BEACONS, security, BEATS_MAX)
 
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -298,7 +300,7 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Socke
 
 def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the primary's socket for acknowledgements and repair requests."""
-    return _router(context, endpoint, roles.REPAIR, security, REPAIR_MESSAGES_MAX)
+    return _router(context, endpoint, authorization.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
 def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -308,7 +310,7 @@ def repair_dealer(context: Context, endpoint: str, peer: Principal, security: So
 
 def witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket on which the witness listens to servers."""
-    return _router(context, endpoint, roles.WITNESS, security, MESSAGES_MAX)
+    return _router(context, endpoint, authorization.WITNESS, security, MESSAGES_MAX)
 
 
 def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:

@@ -13,7 +13,7 @@ from nodes.keys.principals import Kinds, Principal
 if TYPE_CHECKING:
     from es.log.snapshot import Projection
     from nodes.replication.application import Application
-    from nodes.transport.roles import RolePermissions
+    from nodes.transport.authorization import RolePermissions
 
 _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
 

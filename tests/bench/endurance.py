@@ -19,8 +19,8 @@ from nodes.rooms import principals
 from nodes.rooms.clients.registrar import ServerReply, ask_servers
 from nodes.rooms.wire.schema import CloseRequest
 from nodes.transport import sockets
+from nodes.transport.authorization import REQUESTS
 from nodes.transport.curve import security_of
-from nodes.transport.roles import REQUESTS
 from ops.cluster.observe import observe
 from ops.lab.report.usage import processor_s
 from tests.bench.bench_cluster import PER_TERM, BenchCluster, bench_cluster, run_client, run_load

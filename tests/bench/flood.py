@@ -24,7 +24,7 @@ import click
 from nodes.config.cluster import DEFAULT_SECURITY, SECURITY, ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.roles import PROGRAMS
-from nodes.transport import roles
+from nodes.transport import authorization
 from ops.cluster.observe import fetch_status
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_rows
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client
@@ -123,7 +123,7 @@ def _targets(cluster: BenchCluster, where: str, numbers: Iterable[int]) -> list[
     place = cluster.config_file, cluster.root
     if where == SERVER:
         server = cluster.running.config.preferred
-        return [Target(*place, roles.REQUESTS, server, str(principals.faculty(number))) for number in numbers]
+        return [Target(*place, authorization.REQUESTS, server, str(principals.faculty(number))) for number in numbers]
     return [Target(*place, PROGRAMS, "1", str(principals.program(1, number))) for number in numbers]
 
 

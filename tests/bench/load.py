@@ -22,7 +22,7 @@ from nodes.config.file import load
 from nodes.rooms import principals
 from nodes.rooms.roles import PROGRAMS
 from nodes.transport import sockets
-from nodes.transport.roles import REQUESTS
+from nodes.transport.authorization import REQUESTS
 from tests.bench.target import Caller, Target
 
 ANSWER_LIMIT_S = 10.0

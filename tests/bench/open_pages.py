@@ -23,7 +23,7 @@ import click
 
 from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
-from nodes.transport.roles import REQUESTS
+from nodes.transport.authorization import REQUESTS
 from ops.cluster.observe import fetch_status
 from ops.lab.report.usage import children_of, processor_s
 from ops.lab.verdict import until

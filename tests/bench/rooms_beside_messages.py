@@ -25,7 +25,7 @@ from nodes.chat.principals import MANAGER, USER
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
-from nodes.transport.roles import REQUESTS
+from nodes.transport.authorization import REQUESTS
 from ops.chat.founding import OPERATOR, add_person
 from ops.cluster.directory import config_in_force, config_path
 from ops.cluster.observe import observe, processes_in, unreadiness

@@ -15,7 +15,7 @@ from es.file_descriptors import RESERVED
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms import principals
 from nodes.rooms.roles import PROGRAMS
-from nodes.transport.connection_bounds import limits_within
+from nodes.transport.connection_limits import limits_within
 from ops.terminal.exits import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario
 

@@ -20,9 +20,9 @@ from nodes.process import logs
 from nodes.replication import server, witness
 from nodes.replication.application import Application, ApplicationFrontend, FrontendContext
 from nodes.replication.datadir import initialise
-from nodes.transport.door import PeerSession
+from nodes.transport.authorization import REQUESTS, RolePermissions
 from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
-from nodes.transport.roles import REQUESTS, RolePermissions
+from nodes.transport.listener import PeerSession
 
 TELLER: Final = Principal("teller", "ana")
 ROLES: Final = RolePermissions(

@@ -10,7 +10,7 @@ import pytest
 
 from nodes.rooms import principals
 from nodes.rooms.cluster_keys import ensure_keys
-from nodes.transport import roles
+from nodes.transport import authorization
 from ops.cluster.directory import run_directory
 from tests.bench.flooding_client import GARBAGE, REQUESTS, Settings, flooding
 from tests.bench.target import Target
@@ -31,7 +31,9 @@ def flooders(running: RunningCluster, server: str, kind: str) -> list[Settings]:
     own = [principals.faculty(FIRST + number) for number in range(FLOODERS)]
     ensure_keys(running.config, own)
     config_file = run_directory(running.directory) / "cluster.toml"
-    targets = [Target(str(config_file), str(running.directory), roles.REQUESTS, server, str(one)) for one in own]
+    targets = [
+        Target(str(config_file), str(running.directory), authorization.REQUESTS, server, str(one)) for one in own
+    ]
     return [Settings(target, kind, "async", kind) for target in targets]
 
 

@@ -16,7 +16,7 @@ from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
 from nodes.rooms.roles import PROGRAMS, ROLES
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket
@@ -25,23 +25,26 @@ A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
 ANYWHERE = "tcp://127.0.0.1:*"
 DOORS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    roles.REQUESTS: (A, sockets.request_router),
-    roles.HEARTBEATS: (A, sockets.heartbeat_pub),
-    roles.BATCHES: (A, sockets.batch_pub),
-    roles.BEACONS: (A, sockets.beacon_pub),
-    roles.REPAIR: (A, sockets.repair_router),
-    roles.WITNESS: (WITNESS, sockets.witness_router),
+    authorization.REQUESTS: (A, sockets.request_router),
+    authorization.HEARTBEATS: (A, sockets.heartbeat_pub),
+    authorization.BATCHES: (A, sockets.batch_pub),
+    authorization.BEACONS: (A, sockets.beacon_pub),
+    authorization.REPAIR: (A, sockets.repair_router),
+    authorization.WITNESS: (WITNESS, sockets.witness_router),
     PROGRAMS: (F1, partial(sockets.request_router, door=PROGRAMS)),
 }
 """Whose each is."""
 
 CALLERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    roles.REQUESTS: (F1, lambda context, endpoint, own: sockets.request_dealer(context, endpoint, A, own)),
-    roles.HEARTBEATS: (F1, lambda context, endpoint, own: sockets.heartbeat_sub(context, endpoint, b"", A, own)),
-    roles.BATCHES: (B, lambda context, endpoint, own: sockets.batch_sub(context, endpoint, A, own)),
-    roles.BEACONS: (B, lambda context, endpoint, own: sockets.beacon_sub(context, endpoint, A, own)),
-    roles.REPAIR: (B, lambda context, endpoint, own: sockets.repair_dealer(context, endpoint, A, own)),
-    roles.WITNESS: (A, sockets.witness_dealer),
+    authorization.REQUESTS: (F1, lambda context, endpoint, own: sockets.request_dealer(context, endpoint, A, own)),
+    authorization.HEARTBEATS: (
+        F1,
+        lambda context, endpoint, own: sockets.heartbeat_sub(context, endpoint, b"", A, own),
+    ),
+    authorization.BATCHES: (B, lambda context, endpoint, own: sockets.batch_sub(context, endpoint, A, own)),
+    authorization.BEACONS: (B, lambda context, endpoint, own: sockets.beacon_sub(context, endpoint, A, own)),
+    authorization.REPAIR: (B, lambda context, endpoint, own: sockets.repair_dealer(context, endpoint, A, own)),
+    authorization.WITNESS: (A, sockets.witness_dealer),
     PROGRAMS: (P1, lambda context, endpoint, own: sockets.request_req(context, endpoint, F1, own)),
 }
 """Who may come there."""

@@ -10,7 +10,7 @@ from nodes.config.file import load
 from nodes.keys.principals import NODES, PEOPLE
 from nodes.replication import server
 from nodes.replication.application import Application, ApplicationFrontend
-from nodes.transport.roles import REQUESTS, RolePermissions
+from nodes.transport.authorization import REQUESTS, RolePermissions
 
 
 class Desk(ApplicationFrontend):

@@ -16,7 +16,7 @@ from nodes.rooms import principals, wire
 from nodes.rooms.principals import Principal
 from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, Socket, SocketSecurity
 from projections.rooms.commands import Reserve
@@ -71,19 +71,39 @@ def knock(
     client = UnauthenticatedClient(AllowList(config.keys))
     owner = principals.server(server.name)
     probes: list[tuple[str, str, Callable[[SocketSecurity], Socket], list[bytes]]] = [
-        (PROGRAMS, faculty.http,
-         lambda s: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), s),
-         [wire.encode(_PROGRAM, Encoding.JSON)]),
-        (roles.REQUESTS, server.http, lambda s: sockets.request_dealer(context, server.requests, owner, s),
-         [b"", wire.encode(_SOL, Encoding.MSGPACK)]),
-        (roles.REPAIR, server.http, lambda s: sockets.repair_dealer(context, server.repair, owner, s), [_ANYTHING]),
-        (roles.WITNESS, config.witness.http, lambda s: sockets.witness_dealer(context, config.witness.endpoint, s),
-         [_ANYTHING]),
-        (roles.HEARTBEATS, server.http,
-         lambda s: sockets.heartbeat_sub(context, server.heartbeats, NODE_TOPIC, owner, s), []),
-        (roles.BATCHES, server.http, lambda s: sockets.batch_sub(context, server.batches, owner, s), []),
-        (roles.BEACONS, server.http, lambda s: sockets.beacon_sub(context, server.beacons, owner, s), []),
-    ]  # fmt: skip
+        (
+            PROGRAMS,
+            faculty.http,
+            lambda s: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), s),
+            [wire.encode(_PROGRAM, Encoding.JSON)],
+        ),
+        (
+            authorization.REQUESTS,
+            server.http,
+            lambda s: sockets.request_dealer(context, server.requests, owner, s),
+            [b"", wire.encode(_SOL, Encoding.MSGPACK)],
+        ),
+        (
+            authorization.REPAIR,
+            server.http,
+            lambda s: sockets.repair_dealer(context, server.repair, owner, s),
+            [_ANYTHING],
+        ),
+        (
+            authorization.WITNESS,
+            config.witness.http,
+            lambda s: sockets.witness_dealer(context, config.witness.endpoint, s),
+            [_ANYTHING],
+        ),
+        (
+            authorization.HEARTBEATS,
+            server.http,
+            lambda s: sockets.heartbeat_sub(context, server.heartbeats, NODE_TOPIC, owner, s),
+            [],
+        ),
+        (authorization.BATCHES, server.http, lambda s: sockets.batch_sub(context, server.batches, owner, s), []),
+        (authorization.BEACONS, server.http, lambda s: sockets.beacon_sub(context, server.beacons, owner, s), []),
+    ]
     with ExitStack() as stack:
         poller = zmq.Poller()
         probed: dict[Socket, tuple[str, str]] = {}

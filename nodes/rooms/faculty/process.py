@@ -20,9 +20,9 @@ from nodes.rooms.faculty.shell import FacultyShell, Uplink
 from nodes.rooms.roles import PROGRAMS, ROLES
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.connection_bounds import ConnectionLimits, connection_limits
+from nodes.transport.connection_limits import ConnectionLimits, connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.gate import ZapHandler
+from nodes.transport.zap_handler import ZapHandler
 
 END_WITHIN_US: Final = 1_000_000
 QUIET_US: Final = 50_000

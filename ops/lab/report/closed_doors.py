@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.config.cluster import http_address
 from nodes.rooms.clients.stranger import knock
-from nodes.transport.refusals import UNKNOWN_KEY
+from nodes.transport.rejection_log import UNKNOWN_KEY
 from ops.lab.report.facts import AcceptanceResult
 from ops.lab.report.stage import LoadDriver
 

@@ -15,8 +15,8 @@ from nodes.rooms.wire.schema import Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
-from nodes.transport.door import Listener
 from nodes.transport.encoding import Encoding
+from nodes.transport.listener import Listener
 
 
 class GuardedDoor:

@@ -8,8 +8,8 @@ import pytest
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
-from nodes.transport import admission
-from nodes.transport.admission import (
+from nodes.transport import fair_queue
+from nodes.transport.fair_queue import (
     ACTIVE_US,
     ALL_BYTES_MAX,
     PAUSE_US,
@@ -226,7 +226,7 @@ def test_a_turn_has_no_more_requests_than_there_is_room_for() -> None:
 
 
 def test_an_idle_sender_is_forgotten_for_a_new_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(admission, "SENDERS_MAX", 3)
+    monkeypatch.setattr(fair_queue, "SENDERS_MAX", 3)
     turns = Turns(RateLimits(requests_per_s=1, burst_requests=1))
     turns.come("waits", 2)
     for sender in "abc":

@@ -17,9 +17,9 @@ from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.calls import Reconnector
+from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import CurveSecurity
-from nodes.transport.roles import NODES_ALONE
+from nodes.transport.reconnect import Reconnector
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
 NAMES = ("a", "b")

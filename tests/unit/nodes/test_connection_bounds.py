@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nodes.rooms.roles import PROGRAMS
-from nodes.transport import roles
-from nodes.transport.connection_bounds import (
+from nodes.transport import authorization
+from nodes.transport.connection_limits import (
     NEW_US,
     OWN_DESCRIPTORS,
     ConnectionLimiter,
@@ -19,7 +19,13 @@ from nodes.transport.connection_bounds import (
     wanted_limits,
 )
 
-SERVER = (roles.REQUESTS, roles.HEARTBEATS, roles.BATCHES, roles.BEACONS, roles.REPAIR)
+SERVER = (
+    authorization.REQUESTS,
+    authorization.HEARTBEATS,
+    authorization.BATCHES,
+    authorization.BEACONS,
+    authorization.REPAIR,
+)
 KEYS = "abc"
 
 
@@ -108,7 +114,7 @@ def test_where_they_are_few_the_wide_doors_share_what_is_left() -> None:
     assert all(min(room) > 0 for room in found.values())
 
 
-@pytest.mark.parametrize("doors", [SERVER, (roles.WITNESS,), (PROGRAMS,)], ids=len)
+@pytest.mark.parametrize("doors", [SERVER, (authorization.WITNESS,), (PROGRAMS,)], ids=len)
 def test_where_there_are_too_few_nothing_is_begun_and_the_number_is_told(doors: tuple[str, ...]) -> None:
     with pytest.raises(TooFewDescriptors, match=r"open file limit is 1024, but this process needs (\d+)") as raised:
         limits_within(1_024 - 256, doors)

@@ -19,11 +19,11 @@ from nodes.process.loop import Loop
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from nodes.rooms.roles import ROLES
-from nodes.transport import refusals, roles, sockets
+from nodes.transport import authorization, rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.connection_bounds import ConnectionLimits
+from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
-from nodes.transport.door import PEER_GONE, Listener, PeerSession, ReceivedMessage
+from nodes.transport.listener import PEER_GONE, Listener, PeerSession, ReceivedMessage
 from nodes.transport.sockets import Socket
 from nodes.transport.tcp import UNKNOWN_ADDRESS, address_of
 
@@ -58,7 +58,7 @@ class House:
         *,
         security: bool = True,
         asked: bool = True,
-        opens: str = roles.REQUESTS,
+        opens: str = authorization.REQUESTS,
         limits: ConnectionLimits | None = None,
     ) -> None:
         self.keys, self.opens = keys, opens
@@ -71,7 +71,7 @@ class House:
             self.security if asked else OPEN, self.loop, self.context, ROLES, connection_limits
         )
         self.idle = Idle(self.authenticator)
-        listen = {roles.REQUESTS: sockets.request_router, roles.REPAIR: sockets.repair_router}[opens]
+        listen = {authorization.REQUESTS: sockets.request_router, authorization.REPAIR: sockets.repair_router}[opens]
         router = listen(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
         self.received: list[ReceivedMessage] = []
@@ -166,7 +166,7 @@ def test_a_peer_that_chose_its_route_is_refused(house: House) -> None:
     peer.set(zmq.ROUTING_ID, b"\0abc")
     peer.connect(house.endpoint)
     house.say(peer, b"", b"x")
-    house.turn_until(lambda: house.refused().get(refusals.IDENTITY))
+    house.turn_until(lambda: house.refused().get(rejection_log.IDENTITY))
     assert not house.received
 
 
@@ -181,7 +181,7 @@ def test_a_peer_that_comes_again_is_the_same_one(house: House) -> None:
 @pytest.fixture
 def servers(tmp_path: Path) -> Iterator[House]:
     """The door of a server where other servers come."""
-    house = House(tmp_path, opens=roles.REPAIR)
+    house = House(tmp_path, opens=authorization.REPAIR)
     yield house
     house.close()
 
@@ -199,9 +199,9 @@ def test_a_server_that_the_configuration_names_is_let_in(servers: House) -> None
 @pytest.mark.parametrize(
     ("peer", "reason"),
     [
-        (principals.server("zzz"), refusals.NOT_CONFIGURED),
-        (SERVER, refusals.WRONG_ROLE),
-        (FACULTY, refusals.WRONG_ROLE),
+        (principals.server("zzz"), rejection_log.NOT_CONFIGURED),
+        (SERVER, rejection_log.WRONG_ROLE),
+        (FACULTY, rejection_log.WRONG_ROLE),
     ],
     ids=str,
 )
@@ -216,8 +216,8 @@ def test_an_allowed_key_alone_makes_no_server(servers: House, peer: Principal, r
 @pytest.mark.parametrize("own", [PROGRAM, SERVER], ids=str)
 def test_a_key_of_another_role_is_not_let_in(house: House, own: Principal) -> None:
     house.call(own)
-    house.turn_until(lambda: house.refused().get(refusals.WRONG_ROLE))
-    assert house.refused().keys() == {refusals.WRONG_ROLE}
+    house.turn_until(lambda: house.refused().get(rejection_log.WRONG_ROLE))
+    assert house.refused().keys() == {rejection_log.WRONG_ROLE}
 
 
 def curve(house: House, server_key: bytes) -> Socket:
@@ -237,8 +237,8 @@ def server_key(house: House) -> bytes:
 
 
 STRANGERS: dict[str, Callable[[House], Socket]] = {
-    refusals.UNKNOWN_KEY: lambda house: curve(house, server_key(house)),
-    refusals.HANDSHAKE: lambda house: curve(house, zmq.curve_keypair()[0]),
+    rejection_log.UNKNOWN_KEY: lambda house: curve(house, server_key(house)),
+    rejection_log.HANDSHAKE: lambda house: curve(house, zmq.curve_keypair()[0]),
 }
 
 
@@ -262,7 +262,7 @@ def test_a_key_that_nobody_allowed_is_told_by_its_fingerprint_and_where_it_came_
     peer.set(zmq.CURVE_SECRETKEY, unknown.curve_secret)
     peer.connect(house.endpoint)
     with capture_logs() as lines:
-        house.turn_until(lambda: house.refused().get(refusals.UNKNOWN_KEY))
+        house.turn_until(lambda: house.refused().get(rejection_log.UNKNOWN_KEY))
     told = [line for line in lines if line["event"] == "peer refused"]
     assert [(line["address"], line["key"]) for line in told] == [("127.0.0.1", unknown.public.fingerprint)]
 
@@ -273,13 +273,13 @@ def greeting(mechanism: bytes) -> bytes:
 
 
 BYTES = {
-    "null": (greeting(b"NULL") + b"\x04\x29\x05READY" + bytes(33), refusals.HANDSHAKE),
-    "plain": (greeting(b"PLAIN"), refusals.HANDSHAKE),
-    "http": (b"GET / HTTP/1.0\r\n\r\n", refusals.HANDSHAKE),
-    "tls": (b"\x16\x03\x01" + bytes(100), refusals.HANDSHAKE),
-    "ff": (b"\xff" * 200, refusals.HANDSHAKE),
-    "silent": (b"", refusals.SILENT),
-    "half a greeting": (b"\xff" + bytes(8) + b"\x7f\x03", refusals.SILENT),
+    "null": (greeting(b"NULL") + b"\x04\x29\x05READY" + bytes(33), rejection_log.HANDSHAKE),
+    "plain": (greeting(b"PLAIN"), rejection_log.HANDSHAKE),
+    "http": (b"GET / HTTP/1.0\r\n\r\n", rejection_log.HANDSHAKE),
+    "tls": (b"\x16\x03\x01" + bytes(100), rejection_log.HANDSHAKE),
+    "ff": (b"\xff" * 200, rejection_log.HANDSHAKE),
+    "silent": (b"", rejection_log.SILENT),
+    "half a greeting": (b"\xff" + bytes(8) + b"\x7f\x03", rejection_log.SILENT),
 }
 
 
@@ -296,8 +296,8 @@ def test_bytes_that_are_no_handshake_are_refused_and_counted(house: House, kind:
 def test_a_connection_that_is_only_opened_and_closed_is_counted_as_left(house: House) -> None:
     host, port = house.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
-    house.turn_until(lambda: house.refused().get(refusals.LEFT))
-    assert house.refused() == {refusals.LEFT: 1}
+    house.turn_until(lambda: house.refused().get(rejection_log.LEFT))
+    assert house.refused() == {rejection_log.LEFT: 1}
 
 
 def test_an_honest_peer_that_goes_is_not_counted(house: House) -> None:
@@ -309,7 +309,7 @@ def test_an_honest_peer_that_goes_is_not_counted(house: House) -> None:
         house.turn_until(lambda: house.received)
         peer.close()
         house.turn_until(lambda: house.refused())
-    assert house.refused() == {refusals.SILENT: 1}
+    assert house.refused() == {rejection_log.SILENT: 1}
 
 
 def test_a_revoked_session_ends_and_others_go_on(house: House) -> None:
@@ -319,7 +319,7 @@ def test_a_revoked_session_ends_and_others_go_on(house: House) -> None:
     house.turn_until(lambda: len(house.received) == 2)
     session = {one.session.peer.principal: one.session for one in house.received if one.session.peer}
     remove_allowed(house.keys, FACULTY)
-    house.turn_until(lambda: house.refused().get(refusals.UNKNOWN_KEY))  # it was cut off, and came again
+    house.turn_until(lambda: house.refused().get(rejection_log.UNKNOWN_KEY))  # it was cut off, and came again
     house.say(other, b"", b"after")
     house.turn_until(lambda: len(house.received) == 3)
     assert house.received[2].session == session[OTHER], "it was not cut off"
@@ -349,7 +349,7 @@ def test_what_a_revoked_session_said_before_it_ended_does_not_count(house: House
         peer.send_multipart([b"", b"after"])
     assert house.door.socket.poll(60_000)
     house.door.end_revoked()
-    house.turn_until(lambda: house.refused().get(refusals.REVOKED))
+    house.turn_until(lambda: house.refused().get(rejection_log.REVOKED))
     assert len(house.received) == 1
 
 
@@ -402,8 +402,8 @@ def test_what_is_ready_for_a_revoked_session_is_not_said_and_counted(house: Hous
     assert isinstance(house.security, CurveSecurity)
     house.security.allow_list.refresh()
     house.door.end_revoked()
-    assert house.door.send(house.received[0].session, b"", b"secret") == refusals.REVOKED
-    assert house.refused() == {refusals.REVOKED: 1}
+    assert house.door.send(house.received[0].session, b"", b"secret") == rejection_log.REVOKED
+    assert house.refused() == {rejection_log.REVOKED: 1}
     assert not peer.poll(100)
 
 

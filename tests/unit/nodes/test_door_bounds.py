@@ -14,11 +14,11 @@ from threading import Thread
 import pytest
 import zmq
 
-from nodes.transport import inbound_bounds, refusals, roles, sockets
-from nodes.transport.connection_bounds import ConnectionLimits
+from nodes.transport import authorization, inbound_limits, rejection_log, sockets
+from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
-from nodes.transport.door import PARTS_SKIPPED_MAX, Listener
-from nodes.transport.inbound_bounds import SUBSCRIBER_BYTES_MAX, DroppedConnection, InboundLimiter, unread_bytes_max
+from nodes.transport.inbound_limits import SUBSCRIBER_BYTES_MAX, DroppedConnection, InboundLimiter, unread_bytes_max
+from nodes.transport.listener import PARTS_SKIPPED_MAX, Listener
 from nodes.transport.sockets import MESSAGE_BYTES_MAX
 from nodes.transport.tcp import received_bytes
 from tests.unit.nodes.test_door import FACULTY, NAMES, OTHER, SERVER, House
@@ -78,9 +78,9 @@ def test_strangers_beyond_their_room_are_ended_the_oldest_first(make: Make) -> N
     for count in range(1, 6):
         strangers.append(connect(house.endpoint))  # libzmq itself ends none of these
         turned_away = max(count - 3, 0)
-        house.turn_until(partial(is_refused, house, refusals.TOO_MANY, turned_away))
+        house.turn_until(partial(is_refused, house, rejection_log.TOO_MANY, turned_away))
     assert all(map(is_ended, strangers[:2]))
-    assert house.refused() == {refusals.TOO_MANY: 2}, "each is counted once, for what it was ended for"
+    assert house.refused() == {rejection_log.TOO_MANY: 2}, "each is counted once, for what it was ended for"
     for stranger in strangers:
         stranger.close()
 
@@ -97,7 +97,7 @@ def test_strangers_push_no_peer_out_and_keep_none_from_coming_in(make: Make) -> 
     house.say(first, b"", b"again")
     house.turn_until(lambda: len(house.received) == 3)
     assert house.received[2].session == house.received[0].session, "it was never ended"
-    assert house.refused()[refusals.TOO_MANY] >= 18
+    assert house.refused()[rejection_log.TOO_MANY] >= 18
     for stranger in strangers:
         stranger.close()
 
@@ -110,7 +110,7 @@ def test_a_key_with_many_connections_costs_only_its_own(make: Make) -> None:
     greedy = [house.call(FACULTY) for _ in range(8)]
     for peer in greedy:
         house.say(peer, b"", b"greedy")
-    house.turn_until(lambda: house.refused().get(refusals.TOO_MANY, 0) >= 5)
+    house.turn_until(lambda: house.refused().get(rejection_log.TOO_MANY, 0) >= 5)
     house.say(other, b"", b"again")
     house.turn_until(lambda: house.received[-1].frames == [b"", b"again"])
     assert house.received[-1].session == house.received[0].session
@@ -121,8 +121,8 @@ def test_a_message_without_end_ends_its_connection(make: Make) -> None:
     house = make(security=False)
     with connect(house.endpoint) as hostile:
         house.turn_until(lambda: flooded(hostile, 16 * frame(bytes(1 << 20), MORE)))
-        house.turn_until(lambda: refusals.OVERRUN in house.refused())
-    assert house.refused() == {refusals.OVERRUN: 1}
+        house.turn_until(lambda: rejection_log.OVERRUN in house.refused())
+    assert house.refused() == {rejection_log.OVERRUN: 1}
     assert not house.received
 
 
@@ -179,14 +179,14 @@ def test_a_message_of_too_many_parts_is_read_over_and_ends_its_connection(make: 
         house.turn_until(lambda: house.received and house.refused())
         assert is_ended(hostile)
     assert [one.frames for one in house.received] == [[b"", b"x"]]
-    assert house.refused() == {refusals.OVERRUN: 1}
+    assert house.refused() == {rejection_log.OVERRUN: 1}
 
 
 def test_who_subscribes_without_end_is_ended_and_others_listen_on(make: Make) -> None:
     """libzmq keeps every subscription, and takes them in within one call for as long as they come."""
     house = make(security=False)
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     endpoint = sockets.bound_endpoint(pub)
     honest = house.keep(sockets.heartbeat_sub(house._strangers, endpoint, b"", SERVER, OPEN))
 
@@ -197,7 +197,7 @@ def test_who_subscribes_without_end_is_ended_and_others_listen_on(make: Make) ->
 
     hostile = Thread(target=flood)
     hostile.start()
-    house.turn_until(lambda: refusals.OVERRUN in refused_at(house, roles.HEARTBEATS))
+    house.turn_until(lambda: rejection_log.OVERRUN in refused_at(house, authorization.HEARTBEATS))
     hostile.join()
 
     def hears() -> int:
@@ -205,7 +205,7 @@ def test_who_subscribes_without_end_is_ended_and_others_listen_on(make: Make) ->
         return honest.poll(1)
 
     house.turn_until(hears)
-    assert refused_at(house, roles.HEARTBEATS) == {refusals.OVERRUN: 1}
+    assert refused_at(house, authorization.HEARTBEATS) == {rejection_log.OVERRUN: 1}
     beats.close()
 
 
@@ -220,15 +220,17 @@ def test_a_subscriber_that_sends_heartbeats_stays(make: Make, security: bool) ->
     sub.set(zmq.SUBSCRIBE, b"")
     (CurveSecurity(house.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
     sub.connect(sockets.bound_endpoint(pub))
-    with closing(Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
+    with closing(Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
         house.turn_until(lambda: beats._bounds._owners)
         [fd] = beats._bounds._owners
-        house.turn_until(lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or refused_at(house, roles.HEARTBEATS))
-        assert not refused_at(house, roles.HEARTBEATS)
+        house.turn_until(
+            lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or refused_at(house, authorization.HEARTBEATS)
+        )
+        assert not refused_at(house, authorization.HEARTBEATS)
 
 
 def test_a_client_that_sends_nothing_but_heartbeats_stays(make: Make, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(inbound_bounds, "unread_bytes_max", lambda _: SUBSCRIBER_BYTES_MAX)  # a day's would take a day
+    monkeypatch.setattr(inbound_limits, "unread_bytes_max", lambda _: SUBSCRIBER_BYTES_MAX)  # a day's would take a day
     house = make(security=False)
     dealer = house.stranger()
     dealer.set(zmq.HEARTBEAT_IVL, 1)
@@ -244,7 +246,7 @@ def test_a_client_that_sends_nothing_but_heartbeats_stays(make: Make, monkeypatc
 def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
     house = make()
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", house.security)
-    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     curve = CurveSecurity(house.keys, FACULTY, NAMES)
     house.keep(sockets.heartbeat_sub(house._strangers, sockets.bound_endpoint(pub), b"", SERVER, curve))
     house.turn_until(lambda: any(beats._bounds._owned))
@@ -255,14 +257,14 @@ def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
 def test_the_last_subscriber_may_go_and_others_come(make: Make) -> None:
     house = make(security=False)
     pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Listener(roles.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))
             house.turn_until(lambda: beats._bounds._owned)
         house.turn_until(lambda: not beats._bounds._owned)
     house.turn_until(lambda: not pub.poll(0))
-    assert not refused_at(house, roles.HEARTBEATS)
+    assert not refused_at(house, authorization.HEARTBEATS)
     beats.close()
 
 

@@ -20,8 +20,8 @@ from nodes.process.loop import drain as sockets_drain
 from nodes.replication.links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
+from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import OPEN
-from nodes.transport.roles import NODES_ALONE
 from ops.lab.scratch import free_base_port
 
 REGISTER = Register("c", 1, Member("a", "a1"), (Member("a", "a1"),), 1)

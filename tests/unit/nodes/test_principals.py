@@ -4,7 +4,7 @@ import pytest
 
 from nodes.keys import principals
 from nodes.rooms.principals import KINDS, principal, server
-from nodes.transport.roles import HEARTBEATS, REQUESTS, RolePermissions
+from nodes.transport.authorization import HEARTBEATS, REQUESTS, RolePermissions
 
 GOOD = (
     "server:a",

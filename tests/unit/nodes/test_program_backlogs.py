@@ -24,8 +24,8 @@ from nodes.rooms.faculty.program_backlogs import (
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from nodes.transport.admission import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 from nodes.transport.encoding import Encoding
+from nodes.transport.fair_queue import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555"}
 NOW = ClockReading(0, 0)

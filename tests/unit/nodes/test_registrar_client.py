@@ -18,7 +18,7 @@ from nodes.rooms import principals, wire
 from nodes.rooms.clients.program import NOT_LET_IN
 from nodes.rooms.clients.registrar import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
 from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
-from nodes.transport import roles, sockets
+from nodes.transport import authorization, sockets
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
@@ -177,7 +177,7 @@ class GuardedServer(GuardedDoor):
     """The door of a server."""
 
     def __init__(self, keys: Path, name: str, answers: list[Res]) -> None:
-        super().__init__(keys, principals.server(name), roles.REQUESTS, answers)
+        super().__init__(keys, principals.server(name), authorization.REQUESTS, answers)
 
 
 @contextmanager

@@ -30,7 +30,7 @@ from nodes.rooms.faculty.shell import FacultyShell
 from nodes.rooms.principals import Principal
 from nodes.rooms.roles import ROLES
 from nodes.rooms.server.process import application
-from nodes.transport import reopening, sockets
+from nodes.transport import rebind, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket
@@ -185,7 +185,7 @@ def test_a_port_that_stays_taken_ends_the_process_in_one_sentence_and_gives_ever
 ) -> None:
     """What the fixture does in the end is what a process does: it would hang, or raise something else."""
     running.loop.turn(running.shell)
-    monkeypatch.setattr(reopening, "REOPEN_WITHIN_S", 0.0)
+    monkeypatch.setattr(rebind, "REOPEN_WITHIN_S", 0.0)
     thieves(running, attempts=-1)
     rotate_keys(running.config.keys, running.own, keep_old=False)
     with pytest.raises(BindFailed) as ended:

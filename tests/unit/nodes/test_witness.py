@@ -13,8 +13,8 @@ from nodes.replication.datadir import initialise, register_path
 from nodes.replication.witness import WitnessShell
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
+from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import OPEN
-from nodes.transport.roles import NODES_ALONE
 from ops.lab.scratch import free_base_port
 
 

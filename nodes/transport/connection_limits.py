@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from es.errors import EsError
 from es.file_descriptors import RESERVED, keep_reserve
 from nodes.process.logs import logger
-from nodes.transport import roles
+from nodes.transport import authorization
 from nodes.transport.sockets import HANDSHAKE_IVL_MS
 
 SILENT: Final = ""
@@ -41,13 +41,13 @@ _FOR_NODES: Final = ConnectionLimits(64, 128)
 """Listeners between nodes need few connections, because a cluster has at most MEMBERS_MAX servers."""
 
 _DEFAULT_LIMITS: Final[Mapping[str, ConnectionLimits]] = {
-    roles.HEARTBEATS: _FOR_SUBSCRIBERS,
-    roles.BATCHES: _FOR_NODES,
-    roles.BEACONS: _FOR_NODES,
-    roles.REPAIR: _FOR_NODES,
-    roles.WITNESS: _FOR_NODES,
+    authorization.HEARTBEATS: _FOR_SUBSCRIBERS,
+    authorization.BATCHES: _FOR_NODES,
+    authorization.BEACONS: _FOR_NODES,
+    authorization.REPAIR: _FOR_NODES,
+    authorization.WITNESS: _FOR_NODES,
 }
-"""Default limits by listener name (nodes.transport.roles). All other listeners serve clients."""
+"""Default limits by listener name (nodes.transport.authorization). All other listeners serve clients."""
 
 OWN_DESCRIPTORS: Final = 1_536
 """File descriptors set aside for the log, sockets, workers, HTTP and outgoing connections of a process."""

@@ -12,10 +12,10 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import DRAIN_MESSAGES_MAX, PollRegistry
 from nodes.transport.authenticator import AuthenticatedPeer, Authenticator
-from nodes.transport.connection_bounds import ConnectionLimiter
-from nodes.transport.door_watch import ListenerMonitor
+from nodes.transport.connection_limits import ConnectionLimiter
+from nodes.transport.listener_monitor import ListenerMonitor
 from nodes.transport.payload import SMALL_BYTES, Payload
-from nodes.transport.refusals import IDENTITY, OVERRUN, REVOKED
+from nodes.transport.rejection_log import IDENTITY, OVERRUN, REVOKED
 from nodes.transport.sockets import MESSAGE_BYTES_MAX, Context, Socket, send_parts
 
 SESSIONS_MAX: Final = 10_000
@@ -74,8 +74,8 @@ class ReceivedMessage(NamedTuple):
 class Listener:
     """A listening socket with authentication, session tracking and connection limits.
 
-    `name` is the listener's name in nodes.transport.roles. `on_ready` is called when messages can be read. Omit it for
-    a publishing socket, which receives only subscriptions; the listener reads those itself.
+    `name` is the listener's name in nodes.transport.authorization. `on_ready` is called when messages can be read. Omit
+    it for a publishing socket, which receives only subscriptions; the listener reads those itself.
     """
 
     def __init__(

@@ -39,8 +39,8 @@ identity         the message claims another sender, or is not permitted for the 
 handshake        invalid handshake: NULL or PLAIN instead of CURVE, the wrong server key, a replay, or not ZMTP
 silent           the handshake timed out
 left             the peer disconnected during the handshake
-too_many         too many connections (nodes.transport.connection_bounds)
-overrun          too much unread data (nodes.transport.inbound_bounds), or a message with too many frames
+too_many         too many connections (nodes.transport.connection_limits)
+overrun          too much unread data (nodes.transport.inbound_limits), or a message with too many frames
 """
 
 

@@ -15,7 +15,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.inbound_bounds import InboundLimiter
+from nodes.transport.inbound_limits import InboundLimiter
 from nodes.transport.sockets import Context, authentication_router
 
 VERSION: Final = b"1.0"

@@ -11,8 +11,8 @@ from zmq.backend import zmq_poll
 
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import drain, read_clock
-from nodes.transport import refusals, tcp
-from nodes.transport.connection_bounds import ConnectionLimiter, ExcessConnection
+from nodes.transport import rejection_log, tcp
+from nodes.transport.connection_limits import ConnectionLimiter, ExcessConnection
 from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, event_of, monitor
 
 
@@ -76,7 +76,7 @@ class ListenerMonitor:
             elif event in (zmq.EVENT_HANDSHAKE_SUCCEEDED, zmq.EVENT_HANDSHAKE_FAILED_AUTH):
                 self._handshakes = max(self._handshakes - 1, 0)
             elif event == zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL:
-                self._failure_reason = refusals.SILENT if value == errno.EAGAIN else refusals.LEFT
+                self._failure_reason = rejection_log.SILENT if value == errno.EAGAIN else rejection_log.LEFT
             else:
                 self._on_end(value, now)
 
@@ -104,7 +104,7 @@ class ListenerMonitor:
             is_young = now.boot_us - ended.accepted_us < HANDSHAKE_IVL_MS * 1_000
             if not self._handshakes or not is_young:
                 return
-            why = refusals.HANDSHAKE
+            why = rejection_log.HANDSHAKE
         self._handshakes = max(self._handshakes - 1, 0)
         self._refuse(why, ended.address if ended is not None else tcp.UNKNOWN_ADDRESS)
 
@@ -136,7 +136,7 @@ class ListenerMonitor:
             if connection is not None:
                 self._evicted.add(fd)
                 tcp.shut(fd, connection.address)
-                self._refuse(refusals.TOO_MANY, connection.address, owner)
+                self._refuse(rejection_log.TOO_MANY, connection.address, owner)
 
     def close(self) -> None:
         """Stop monitoring. Call this before closing the listening socket."""
