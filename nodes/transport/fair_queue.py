@@ -17,7 +17,7 @@ from typing import Final, Generic, NamedTuple, TypeAlias, TypeVar
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
-from nodes.transport.payload import SMALL_BYTES
+from nodes.transport.encoding import SMALL_BYTES
 from nodes.transport.token_bucket import TokenBucket
 
 QUEUE_MESSAGES_MAX: Final = 2_048

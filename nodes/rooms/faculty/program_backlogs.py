@@ -16,9 +16,8 @@ from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
 from nodes.rooms.faculty.effects import Effect
 from nodes.rooms.wire.schema import DroppedMessage
-from nodes.transport.encoding import Encoding
+from nodes.transport.encoding import SMALL_BYTES, Encoding, Payload
 from nodes.transport.fair_queue import FairQueue, ProcessingProgress
-from nodes.transport.payload import SMALL_BYTES, Payload
 
 BACKLOG_FULL: Final = "backlog_full"
 

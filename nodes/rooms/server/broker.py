@@ -27,7 +27,7 @@ from nodes.process.logs import logger
 from nodes.process.loop import Loop, drain
 from nodes.rooms.server.jobs import DECODE, ENCODE, READY, pack, unpack
 from nodes.transport import sockets
-from nodes.transport.payload import SMALL_BYTES
+from nodes.transport.encoding import SMALL_BYTES
 
 JOBS_MAX: Final = 10_000
 """Maximum number of queued and running jobs. Further requests stay in the per-client queues."""

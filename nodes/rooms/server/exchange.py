@@ -11,8 +11,7 @@ from nodes.keys.principals import Principal
 from nodes.rooms import wire
 from nodes.rooms.server.jobs import tagged
 from nodes.rooms.wire.schema import RegistrarAnswer
-from nodes.transport.encoding import Encoding, join
-from nodes.transport.payload import Payload
+from nodes.transport.encoding import Encoding, Payload, join
 from projections.rooms.commands import Proposal
 
 S = TypeVar("S", bound=Hashable)

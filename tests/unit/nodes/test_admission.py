@@ -9,6 +9,7 @@ import pytest
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
 from nodes.transport import fair_queue
+from nodes.transport.encoding import SMALL_BYTES
 from nodes.transport.fair_queue import (
     ACTIVE_US,
     ALL_BYTES_MAX,
@@ -19,7 +20,6 @@ from nodes.transport.fair_queue import (
     FairQueue,
     ProcessingProgress,
 )
-from nodes.transport.payload import SMALL_BYTES
 from nodes.transport.token_bucket import TokenBucket
 
 SECOND_US = 1_000_000

@@ -16,7 +16,7 @@ from nodes.process.loop import Loop
 from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, WorkerSlot
 from nodes.rooms.server.jobs import DECODED, READY, pack, unpack
 from nodes.transport import sockets
-from nodes.transport.payload import SMALL_BYTES
+from nodes.transport.encoding import SMALL_BYTES
 from nodes.transport.sockets import Socket
 from tests.waiting import WITHIN_S
 
