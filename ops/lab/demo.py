@@ -18,7 +18,7 @@ import click
 
 from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.program_crowd import PendingRequest
+from nodes.rooms.clients.concurrent_requests import PendingRequest
 from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.running import interrupt_on_signals, running_cluster
 from ops.lab.reference_load import draw_load

@@ -9,8 +9,8 @@ import random
 from itertools import chain, zip_longest
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.clients.program import draw_request
-from nodes.rooms.clients.program_crowd import PendingRequest
+from nodes.rooms.clients.concurrent_requests import PendingRequest
+from nodes.rooms.clients.program_client import draw_request
 
 
 def draw_load(config: ClusterConfig, seed: int) -> list[PendingRequest]:

@@ -6,7 +6,7 @@ from typing import Final
 
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import only_while_waiting
-from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ask
+from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity

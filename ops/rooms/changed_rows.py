@@ -9,7 +9,7 @@ from itertools import chain
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.clients.registrar import NoReply, ask_servers
+from nodes.rooms.clients.operator_client import NoReply, ask_servers
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest, Res
 from nodes.transport.curve import security_of

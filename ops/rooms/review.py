@@ -6,7 +6,7 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import NoReply, ProposalReply, ask_servers
+from nodes.rooms.clients.operator_client import NoReply, ProposalReply, ask_servers
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context

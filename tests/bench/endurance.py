@@ -16,7 +16,7 @@ import click
 
 from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import ServerReply, ask_servers
+from nodes.rooms.clients.operator_client import ServerReply, ask_servers
 from nodes.rooms.wire.schema import CloseRequest
 from nodes.transport import sockets
 from nodes.transport.authorization import REQUESTS

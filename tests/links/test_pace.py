@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from es.replication.clock_reading import ClockReading
-from nodes.rooms.clients.journal import ResultJournal
+from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.clients.sustained_load import RequestPacer
 
 NOW = ClockReading(1_000_000, 0)

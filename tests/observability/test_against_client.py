@@ -24,7 +24,7 @@ import pytest
 
 from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.rooms import principals
-from nodes.rooms.clients.program import AdaptiveTimeout, ask
+from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context

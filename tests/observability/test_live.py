@@ -18,7 +18,7 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.program_crowd import run_crowd
+from nodes.rooms.clients.concurrent_requests import run_crowd
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.cluster.directory import read_processes

@@ -17,7 +17,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render
-from nodes.rooms.clients.program_crowd import PendingRequest
+from nodes.rooms.clients.concurrent_requests import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.cluster.observe import fetch_status
 from ops.lab.drills.tcp_relay import Direction, TcpRelay

@@ -7,7 +7,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Final
 
 from nodes.config.cluster import http_address
-from nodes.rooms.clients.stranger import knock
+from nodes.rooms.clients.unauthenticated import knock
 from nodes.transport.rejection_log import UNKNOWN_KEY
 from ops.lab.report.facts import AcceptanceResult
 from ops.lab.report.stage import LoadDriver

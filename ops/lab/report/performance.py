@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.program_crowd import PendingRequest
+from nodes.rooms.clients.concurrent_requests import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.lab.report.facts import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
 from ops.lab.report.stage import LoadDriver

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.journal import ResultJournal
-from nodes.rooms.clients.program_crowd import PendingRequest, run_crowd
+from nodes.rooms.clients.concurrent_requests import PendingRequest, run_crowd
+from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context

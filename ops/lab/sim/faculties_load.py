@@ -13,7 +13,7 @@ from uuid import UUID
 
 from es.testing.cluster import SimulatedCluster
 from es.testing.fault_profile import CALM
-from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
+from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from ops.lab.sim.connections import VirtualConnections

@@ -9,7 +9,7 @@ from es.replication import primary
 from es.replication.clock_reading import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
-from nodes.rooms.clients.program import RequestRetryState
+from nodes.rooms.clients.program_client import RequestRetryState
 from nodes.rooms.faculty.core import FacultyCore, _Seen
 from nodes.rooms.faculty.effects import Effect, SavePrograms
 from nodes.rooms.faculty.transaction import Transaction

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
-from nodes.rooms.clients.registrar import NoReply, ProposalReply, RegistrarRequest, ask_servers
+from nodes.rooms.clients.operator_client import NoReply, ProposalReply, RegistrarRequest, ask_servers
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CorrectRequest, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import security_of

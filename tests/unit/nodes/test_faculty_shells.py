@@ -19,7 +19,7 @@ from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.process.loop import Loop, drain
 from nodes.replication.beats import ServerHeartbeat, encode_node_beat
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, ask
+from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, ask
 from nodes.rooms.faculty import async_pattern, lbb_pattern, program_registry
 from nodes.rooms.faculty.shell import FacultyShell, Uplink
 from nodes.rooms.roles import ROLES

@@ -13,9 +13,9 @@ import zmq
 
 from nodes.config.cluster import one_host
 from nodes.rooms import wire
-from nodes.rooms.clients import in_order
-from nodes.rooms.clients.in_order import ask_in_order
-from nodes.rooms.clients.program_crowd import ASKS_MAX, PendingRequest
+from nodes.rooms.clients import ordered_requests
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, PendingRequest
+from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
@@ -116,7 +116,7 @@ def test_after_a_result_that_ends_it_nothing_more_is_sent(tmp_path: Path) -> Non
 
 
 def test_lost_requests_are_sent_again_in_their_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(in_order, "SILENT_US", 200_000)
+    monkeypatch.setattr(ordered_requests, "SILENT_US", 200_000)
 
     def lose_the_first(transaction_id: str, count: int) -> Res | None:
         return Res(transaction_id, "UNAVAILABLE" if transaction_id == "2" else "DENIED") if count > 1 else None

@@ -11,8 +11,8 @@ import zmq
 
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import SIGNALS, interruptible, only_while_waiting
-from nodes.rooms.clients.program import AdaptiveTimeout, ask
-from nodes.rooms.clients.registrar import ask_servers
+from nodes.rooms.clients.operator_client import ask_servers
+from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN

@@ -15,8 +15,8 @@ from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.process.loop import read_clock
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.attempt import attempt
-from nodes.rooms.clients.program import (
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.program_client import (
     ATTEMPTS_MAX,
     NOT_LET_IN,
     THERE_WITHIN_US,
@@ -27,7 +27,7 @@ from nodes.rooms.clients.program import (
     ask,
     draw_request,
 )
-from nodes.rooms.clients.watch import NOT_REACHED
+from nodes.rooms.clients.request_attempt import attempt
 from nodes.rooms.principals import Principal
 from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -251,7 +251,7 @@ def test_a_key_that_is_not_let_in_is_known_to_have_asked_nothing_long_before_the
 
 @pytest.mark.usefixtures("quick")
 def test_a_key_that_is_let_in_meanwhile_asks(context: Context, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nodes.rooms.clients.watch.REFUSALS", 10_000)
+    monkeypatch.setattr("nodes.rooms.clients.auth_monitor.REFUSALS", 10_000)
     faculty = Faculty(tmp_path, FACULTY)
     lets_in = Timer(0.3, save_allowed, (tmp_path, load_secret(tmp_path, PROGRAM).public))
     lets_in.start()

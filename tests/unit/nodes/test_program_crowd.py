@@ -13,7 +13,7 @@ import zmq
 
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.rooms import wire
-from nodes.rooms.clients.program_crowd import ASKS_MAX, PendingRequest, run_crowd
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, PendingRequest, run_crowd
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN

@@ -15,8 +15,8 @@ import zmq
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.program import NOT_LET_IN
-from nodes.rooms.clients.registrar import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
+from nodes.rooms.clients.operator_client import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
+from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
 from nodes.transport import authorization, sockets
 from nodes.transport.curve import OPEN, CurveSecurity
@@ -267,7 +267,7 @@ def test_where_the_other_server_is_not_there_a_refusal_is_said_in_the_end(contex
 
 @pytest.mark.usefixtures("quick")
 def test_a_key_that_is_let_in_meanwhile_asks(context: Context, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nodes.rooms.clients.watch.REFUSALS", 10_000)
+    monkeypatch.setattr("nodes.rooms.clients.auth_monitor.REFUSALS", 10_000)
     with guarded(tmp_path, a=[RELEASED]) as there:
         lets_in = threading.Timer(0.3, let_in, (tmp_path, "a"))
         lets_in.start()

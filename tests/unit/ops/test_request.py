@@ -15,7 +15,7 @@ from unicodedata import normalize
 
 import pytest
 
-from nodes.rooms.clients.program import NOT_LET_IN, NoAnswer
+from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context

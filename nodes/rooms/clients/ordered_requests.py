@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop, drain
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.program_crowd import ASKS_MAX, SLACK_US, PendingRequest
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, PendingRequest
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from nodes.transport import sockets
 from nodes.transport.encoding import Encoding

@@ -9,8 +9,8 @@ from uuid import uuid4
 from nodes.keys.principals import Principal
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
-from nodes.rooms.clients.attempt import attempt
-from nodes.rooms.clients.watch import not_reached
+from nodes.rooms.clients.auth_monitor import not_reached
+from nodes.rooms.clients.request_attempt import attempt
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity

@@ -8,8 +8,8 @@ import zmq
 
 from nodes.keys.principals import Principal
 from nodes.process.loop import read_clock
+from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor
 from nodes.rooms.clients.interrupts import interruptible
-from nodes.rooms.clients.watch import REFUSED_US, AuthMonitor
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
 

@@ -12,10 +12,10 @@ import zmq
 from nodes.keys import principals
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
+from nodes.rooms.clients.auth_monitor import NOT_REACHED as NOT_REACHED
+from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reached
 from nodes.rooms.clients.interrupts import interruptible
-from nodes.rooms.clients.program import NOT_LET_IN, THERE_WITHIN_US
-from nodes.rooms.clients.watch import NOT_REACHED as NOT_REACHED
-from nodes.rooms.clients.watch import REFUSED_US, AuthMonitor, not_reached
+from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
 from nodes.rooms.wire.schema import (
     CloseRequest,
     CorrectRequest,

@@ -1,7 +1,7 @@
 """Send many programs' requests concurrently from one event loop, recording results and latencies (A3, A19).
 
-Each program behaves as in nodes.rooms.clients.program: every attempt uses a new REQ connection and the same transaction
-id. A request without a definite result is retried, up to ASKS_MAX tries in total.
+Each program behaves as in nodes.rooms.clients.program_client: every attempt uses a new REQ connection and the same
+transaction id. A request without a definite result is retried, up to ASKS_MAX tries in total.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms import principals
-from nodes.rooms.clients.journal import ResultJournal
-from nodes.rooms.clients.program import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
+from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
+from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, Socket, SocketSecurity
