@@ -40,8 +40,8 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
     if path is None:
         return default_catalog()
     # Imported lazily: the importer would double the import time of most commands.
-    from nodes.rooms.lists.remarks import InvalidImportFile
-    from nodes.rooms.lists.rooms import read_rooms
+    from nodes.imports.files.diagnostics import InvalidImportFile
+    from nodes.imports.rooms import read_rooms
 
     try:
         rooms = read_rooms(path.read_bytes(), faculties=faculties)

@@ -152,7 +152,7 @@ def add(
 
 def _read_people_file(file: BinaryIO) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
-    from nodes.rooms.lists.remarks import InvalidImportFile  # imported late: no other command needs these
+    from nodes.imports.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
     from ops.chat.people_list import read_people
 
     try:

@@ -11,10 +11,10 @@ from typing import Final
 
 from es.name_validation import composed, plain
 from nodes.config.text_encoding import decoded
-from nodes.rooms.lists.cells import labels_in
-from nodes.rooms.lists.code_page import decoded_as_western
-from nodes.rooms.lists.remarks import InvalidImportFile
-from nodes.rooms.lists.tables import read_source
+from nodes.imports.cells import labels_in
+from nodes.imports.code_page import decoded_as_western
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.files.tables import read_source
 
 _NAMES: Final = frozenset((
     "nombre", "nombres", "name", "names", "estudiante", "student", "alumno", "usuario", "user", "persona", "person",

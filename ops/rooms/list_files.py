@@ -9,10 +9,10 @@ from typing import Any, TypeVar
 import click
 
 from nodes.config.cluster import one_host
-from nodes.rooms.lists.columns import PASSED, Column
-from nodes.rooms.lists.kinds import LEFT_OUT
-from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
-from nodes.rooms.lists.rooms import RoomImport, read_rooms
+from nodes.imports.columns import PASSED, Column
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.room_types import LEFT_OUT
+from nodes.imports.rooms import RoomImport, read_rooms
 from ops.cluster.directory import FACULTIES, is_cluster
 from ops.cluster.reference import faculty_names
 from ops.terminal.exits import REFUSED, CommandExit

@@ -11,7 +11,7 @@ def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:
     """Parse `--when` and print its interpretation to stderr. Return () if it is absent; raise UsageError if invalid."""
     if when is None:
         return ()
-    from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
+    from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
 
     try:
         hours = MeetingTimeParser([when]).read(when)

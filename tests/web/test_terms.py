@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Page, expect
 from python_calamine import CalamineWorkbook
 
-from nodes.rooms.lists.rooms import read_rooms
+from nodes.imports.rooms import read_rooms
 from tests.process.running_cluster import wait_for
 from tests.unit.lists.files import workbook
 from tests.web.site import Site, Visitor

@@ -16,8 +16,8 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import composed, name_fault
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.cells import labels_in
 from nodes.rooms import principals
-from nodes.rooms.lists.cells import labels_in
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.ask_faculty import lacks_hours
 from ops.rooms.hours_words import hours_in_words

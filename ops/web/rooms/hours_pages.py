@@ -9,9 +9,9 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
-from nodes.rooms.lists.wish_rows import ParsedRequestRow
-from nodes.rooms.lists.wishes import one_section
+from nodes.imports.request_rows import ParsedRequestRow
+from nodes.imports.requests import one_section
+from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
 from ops.rooms.hours_words import hours_in_words
 from ops.web.forms import form_of
 from ops.web.rooms import wish_pages

@@ -7,8 +7,8 @@ from typing import Final
 
 from starlette.datastructures import FormData
 
-from nodes.rooms.lists.columns import PASSED, Column
-from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
+from nodes.imports.columns import PASSED, Column
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.room_ranges import TO, shortened
 from ops.rooms.send_wishes import BulkSubmission, rooms_now

@@ -9,9 +9,9 @@ from functools import partial
 from es.errors import EsError
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.requests import RequestImport
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
-from nodes.rooms.lists.wishes import RequestImport
 from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.rooms.send_wishes import BulkSubmission, rehearsed

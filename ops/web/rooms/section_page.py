@@ -9,10 +9,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
-from nodes.rooms.lists.remarks import Diagnostic, Diagnostics
-from nodes.rooms.lists.sections import SkippedRow
-from nodes.rooms.lists.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
+from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
+from nodes.imports.sections import SkippedRow
+from nodes.imports.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.rooms.room_ranges import TO, shortened

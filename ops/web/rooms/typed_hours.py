@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
+from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
 from ops.web.rooms.list_words import told
 from ops.web.texts import Translations
 from projections.rooms.domain.meeting_times import Hours

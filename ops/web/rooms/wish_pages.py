@@ -19,9 +19,9 @@ from starlette.routing import BaseRoute, Route
 
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import read_wishes
 from nodes.rooms import principals
-from nodes.rooms.lists.remarks import InvalidImportFile
-from nodes.rooms.lists.wishes import read_wishes
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from ops.rooms.changed_rows import former_of, give_back

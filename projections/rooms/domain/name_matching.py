@@ -87,7 +87,7 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
     """Return the definite renames as a map from old to new room ids.
 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
-    importer adds that prefix when several buildings use the same room number (`nodes.rooms.lists.rooms`).
+    importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
     """
     removed, new = _differing(before, listed)
     found: dict[str, str] = {}

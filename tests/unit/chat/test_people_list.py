@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.remarks import InvalidImportFile
+from nodes.imports.files.diagnostics import InvalidImportFile
 from ops.chat.people_list import read_people
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from nodes.imports.rooms import read_rooms
 from nodes.rooms.catalog_file import catalog_text, load_catalog
-from nodes.rooms.lists.rooms import read_rooms
 
 ROWS = "id,kind,building,seats\nB01-C01,classroom,B01,40\nB01-L01,lab,B01,20\n"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser
+from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
 from projections.rooms.domain.meeting_times import hour_texts, hours_in_short, hours_of
 
 

@@ -13,8 +13,8 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from es.name_validation import composed, is_name
-from nodes.rooms.lists.remarks import InvalidImportFile
-from nodes.rooms.lists.rooms import RoomImport, read_rooms
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.rooms import RoomImport, read_rooms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
 from projections.rooms.domain.name_matching import spelling
 from tests.unit.lists.files import open_document, workbook

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.remarks import InvalidImportFile
-from nodes.rooms.lists.wishes import RequestImport, read_wishes
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import RequestImport, read_wishes
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.lists.files import workbook

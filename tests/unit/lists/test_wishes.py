@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.remarks import InvalidImportFile
-from nodes.rooms.lists.wishes import RequestImport, read_wishes
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import RequestImport, read_wishes
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest
 from tests.unit.lists.files import workbook

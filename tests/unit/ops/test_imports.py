@@ -12,8 +12,8 @@ from tests.waiting import WITHIN_S
 
 NOT_NEEDED = {
     "ops.cluster.status": {"http.client", "rich", "zmq"},
-    "ops.rooms.request": {"cryptography", "http.client", "nodes.rooms.lists", "ops.cluster.running", "rich"},
-    "ops.rooms.room_list": {"cryptography", "nodes.rooms.lists", "projections.rooms.machine", "rich", "zmq"},
+    "ops.rooms.request": {"cryptography", "http.client", "nodes.imports", "ops.cluster.running", "rich"},
+    "ops.rooms.room_list": {"cryptography", "nodes.imports", "projections.rooms.machine", "rich", "zmq"},
 }
 
 

@@ -16,8 +16,8 @@ from python_calamine import CalamineWorkbook
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
+from nodes.imports.rooms import read_rooms
 from nodes.rooms.catalog_file import load_catalog
-from nodes.rooms.lists.rooms import read_rooms
 from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import Room, default_catalog
 from projections.rooms.domain.meeting_times import hours_of

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms.lists.remarks import SENTENCES
+from nodes.imports.files.diagnostics import SENTENCES
 from ops.web.texts import LANGUAGES, texts_of
 from projections.rooms.queries.room_status import STATES
 

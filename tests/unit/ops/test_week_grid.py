@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.lists.hours import MeetingTimeParser
+from nodes.imports.time_parser import MeetingTimeParser
 from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.web.rooms.week_grid import GridBlock, blocks_of, hours_drawn
 from ops.web.texts import LANGUAGES, texts_of

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.rooms.lists.columns import (
+from nodes.imports.columns import (
     DAYS,
     FACULTY,
     FACULTY_WORDS,
@@ -18,7 +18,7 @@ from nodes.rooms.lists.columns import (
     held_by,
     vocabulary,
 )
-from nodes.rooms.lists.weekdays import NAMES
+from nodes.imports.weekdays import NAMES
 
 PROGRAM, CODE, CLASSROOMS, LABS, NEEDS, PREFERENCES = "program", "code", "classrooms", "labs", "needs", "wishes"
 GROUP, SHIFT = "group", "shift"

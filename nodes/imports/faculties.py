@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from nodes.rooms.lists.cells import labels_in
+from nodes.imports.cells import labels_in
 from projections.rooms.domain.name_matching import spelling
 
 _PREFIX: Final = re.compile(

@@ -16,8 +16,8 @@ from zipfile import ZipFile, is_zipfile
 
 import msgpack
 
-from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
-from nodes.rooms.lists.sheet_xml import SheetMetadata, beside_values
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.sheet_xml import SheetMetadata, beside_values
 
 MEMORY_BYTES_MAX: Final = 512 << 20
 PROCESSOR_S_MAX: Final = 5

@@ -7,13 +7,13 @@ from functools import reduce
 from typing import NamedTuple
 
 from es.name_validation import composed, name_fault
-from nodes.rooms.lists.cells import labels_in
-from nodes.rooms.lists.columns import FACULTY, SEATS, cell_at
-from nodes.rooms.lists.faculties import FacultyResolver
-from nodes.rooms.lists.listing import DetectedTable
-from nodes.rooms.lists.remarks import Diagnostics
-from nodes.rooms.lists.tables import Row
-from nodes.rooms.lists.wish_columns import CLASSROOMS, CODE, LABS, NEEDS, PREFERENCES, PROGRAM, names_codes
+from nodes.imports.cells import labels_in
+from nodes.imports.columns import FACULTY, SEATS, cell_at
+from nodes.imports.faculties import FacultyResolver
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.table_detection import DetectedTable
+from nodes.imports.wish_columns import CLASSROOMS, CODE, LABS, NEEDS, PREFERENCES, PROGRAM, names_codes
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import ANY, Requirements

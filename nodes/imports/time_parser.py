@@ -11,8 +11,8 @@ from contextlib import suppress
 from typing import Final
 
 from es.name_validation import plain
-from nodes.rooms.lists.weekdays import AmbiguousText as AmbiguousText
-from nodes.rooms.lists.weekdays import WeekdayParser
+from nodes.imports.weekdays import AmbiguousText as AmbiguousText
+from nodes.imports.weekdays import WeekdayParser
 from projections.rooms.domain.limits import MEETINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, are_hours, hours_of, in_order
 

@@ -7,8 +7,8 @@ from collections.abc import Container, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from es.name_validation import composed
-from nodes.rooms.lists.cells import labels_in, mark_of, says_no, says_nothing, whole_number
-from nodes.rooms.lists.columns import (
+from nodes.imports.cells import labels_in, mark_of, says_no, says_nothing, whole_number
+from nodes.imports.columns import (
     LABELS,
     PASSED,
     Column,
@@ -20,9 +20,9 @@ from nodes.rooms.lists.columns import (
     one_each,
     shortened,
 )
-from nodes.rooms.lists.contents import first_full, proposed_columns, title_row
-from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.rooms.lists.tables import DecodedFile, Row, Table, check_length
+from nodes.imports.contents import first_full, proposed_columns, title_row
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile, Row, Table, check_length
 from projections.rooms.domain.name_matching import spelling
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")

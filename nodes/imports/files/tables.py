@@ -10,9 +10,9 @@ from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from nodes.config.text_encoding import decoded, line_of
-from nodes.rooms.lists.code_page import decoded_as_western
-from nodes.rooms.lists.remarks import Diagnostic, InvalidImportFile
-from nodes.rooms.lists.spreadsheet import ROWS_MAX, read_sheets
+from nodes.imports.code_page import decoded_as_western
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.workbook import ROWS_MAX, read_sheets
 
 SEPARATORS: Final = (",", ";", "\t")
 _SPREADSHEET_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from nodes.rooms.lists.words import word_set
+from nodes.imports.words import word_set
 from projections.rooms.domain.name_matching import spelling
 
 _NUMBER: Final = re.compile(r"([0-9]{1,6})([.,]0{1,2})?")

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from es.name_validation import plain
-from nodes.rooms.lists.remarks import Diagnostic
+from nodes.imports.files.diagnostics import Diagnostic
 
 MONDAY, FRIDAY, SUNDAY = 0, 4, 6
 

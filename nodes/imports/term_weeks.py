@@ -8,12 +8,12 @@ from datetime import date
 from typing import Final
 
 from es.name_validation import plain
-from nodes.rooms.lists.cells import says_nothing
-from nodes.rooms.lists.columns import cell_at
-from nodes.rooms.lists.listing import DetectedTable
-from nodes.rooms.lists.tables import Row
-from nodes.rooms.lists.weekdays import AmbiguousText
-from nodes.rooms.lists.wish_columns import DATES, WEEKS
+from nodes.imports.cells import says_nothing
+from nodes.imports.columns import cell_at
+from nodes.imports.files.tables import Row
+from nodes.imports.table_detection import DetectedTable
+from nodes.imports.weekdays import AmbiguousText
+from nodes.imports.wish_columns import DATES, WEEKS
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, runs, week_set
 

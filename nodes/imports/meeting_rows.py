@@ -7,25 +7,15 @@ from collections.abc import Mapping, Sequence
 from itertools import chain, islice, zip_longest
 from typing import Final
 
-from nodes.rooms.lists.cells import mark_of, says_no, says_nothing, whole_number
-from nodes.rooms.lists.columns import DAYS, FROM, HOURS, PASSED, UNTIL, Column, cell_at, held_by
-from nodes.rooms.lists.hours import AmbiguousText, MeetingTimeParser, is_time, most_say_when
-from nodes.rooms.lists.listing import DetectedTable
-from nodes.rooms.lists.remarks import Diagnostic
-from nodes.rooms.lists.tables import Row
-from nodes.rooms.lists.weekdays import NAMES, are_week
-from nodes.rooms.lists.wish_columns import (
-    CLASSROOMS,
-    DATES,
-    DEPARTMENT,
-    GROUP,
-    PROGRAM,
-    SECTIONS,
-    SHIFT,
-    WEEKDAYS,
-    WEEKS,
-)
-from nodes.rooms.lists.words import words_in
+from nodes.imports.cells import mark_of, says_no, says_nothing, whole_number
+from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, UNTIL, Column, cell_at, held_by
+from nodes.imports.files.diagnostics import Diagnostic
+from nodes.imports.files.tables import Row
+from nodes.imports.table_detection import DetectedTable
+from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser, is_time, most_say_when
+from nodes.imports.weekdays import NAMES, are_week
+from nodes.imports.wish_columns import CLASSROOMS, DATES, DEPARTMENT, GROUP, PROGRAM, SECTIONS, SHIFT, WEEKDAYS, WEEKS
+from nodes.imports.words import words_in
 from projections.rooms.domain.meeting_times import Hours
 
 _DIGIT: Final = re.compile(r"\d")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from nodes.rooms.lists.cells import says_nothing, whole_number
-from nodes.rooms.lists.columns import (
+from nodes.imports.cells import says_nothing, whole_number
+from nodes.imports.columns import (
     BUILDING,
     DAYS,
     FACULTY,
@@ -23,10 +23,10 @@ from nodes.rooms.lists.columns import (
     held_by,
     numbers_rows,
 )
-from nodes.rooms.lists.hours import is_time, most_say_when
-from nodes.rooms.lists.kinds import is_plain_kind, kind_of
-from nodes.rooms.lists.tables import Row
-from nodes.rooms.lists.weekdays import are_days
+from nodes.imports.files.tables import Row
+from nodes.imports.room_types import is_plain_kind, kind_of
+from nodes.imports.time_parser import is_time, most_say_when
+from nodes.imports.weekdays import are_days
 from projections.rooms.domain.catalog import CLASSROOM
 from projections.rooms.domain.name_matching import spelling
 

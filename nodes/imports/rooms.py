@@ -9,23 +9,13 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, composed, is_name
-from nodes.rooms.lists.cells import labels_in, says_nothing
-from nodes.rooms.lists.columns import (
-    BUILDING,
-    FACULTY,
-    KEPT_FOR,
-    ROOM,
-    ROOMS,
-    SEATS,
-    TYPE,
-    Column,
-    shortened,
-)
-from nodes.rooms.lists.faculties import FacultyResolver
-from nodes.rooms.lists.kinds import LEFT_OUT, is_plain_kind, kind_of, meant_by
-from nodes.rooms.lists.listing import DetectedTable, find_listing
-from nodes.rooms.lists.remarks import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.rooms.lists.tables import Row, read_source
+from nodes.imports.cells import labels_in, says_nothing
+from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, shortened
+from nodes.imports.faculties import FacultyResolver
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.imports.files.tables import Row, read_source
+from nodes.imports.room_types import LEFT_OUT, is_plain_kind, kind_of, meant_by
+from nodes.imports.table_detection import DetectedTable, find_listing
 from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.domain.name_matching import spelling

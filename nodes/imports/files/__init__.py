@@ -1,0 +1,1 @@
+"""Decode text files and spreadsheets into rows, and report problems with them."""
