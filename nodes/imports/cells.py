@@ -1,18 +1,32 @@
-"""Parse the values of individual cells."""
+"""Parse cell values, and normalize text for comparison without case or accents."""
 
 from __future__ import annotations
 
 import re
 from typing import Final
 
-from nodes.imports.words import word_set
 from projections.rooms.domain.name_matching import spelling
+
+_WORD: Final = re.compile(r"[^\W_]+")
+_CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 _NUMBER: Final = re.compile(r"([0-9]{1,6})([.,]0{1,2})?")
 _PLACEHOLDERS: Final = frozenset(("", "-", "?", "n/a", "na", "n.a.", "s/d", "nd", "n/d"))
 _NO: Final = _PLACEHOLDERS | {"0", "no", "n", "false", "falso", "nao", "nein", "non"}
 _DATE: Final = re.compile(r"\d{4}-\d\d-\d\d|\d{1,2}([./])\d{1,2}\1\d{4}|\d{1,2}[-/. ]{1,2}(?P<month>[^\W\d_]{3,4})\.?")
 _SCIENTIFIC: Final = re.compile(r"\d([.,]\d+)?E\+\d+")
+
+
+def word_set(text: str) -> frozenset[str]:
+    """Return the set of space-separated words in `text`, which must already be normalized as by `words_in`."""
+    return frozenset(text.split())
+
+
+def words_in(text: str) -> list[str]:
+    """Return the normalized words of `text`. Both `roomName` and `room_name` consist of two words."""
+    return _WORD.findall(spelling(_CAPITAL.sub(" ", text)))
+
+
 _MONTHS: Final = word_set(
     "jan ene janv gen gener feb fev fevr febr mar mars marz mrz apr abr avr may mai mag maig jun juin giu jul juil lug "
     "aug ago aout sep sept set oct okt out ott nov dec dic dez des"

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from itertools import pairwise, zip_longest
 from typing import Final, NamedTuple
 
+from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.tables import Row, Table
-from nodes.imports.words import word_set, words_in
 
 PASSED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"

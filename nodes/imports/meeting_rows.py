@@ -1,22 +1,27 @@
-"""Parse the meeting times of a row, which may be in one column, in several, or in one column per weekday."""
+"""Read the meeting times and weeks of a row.
+
+Times may be in one column, in several, or in one column per weekday. Weeks come from a column of weeks, or from dates
+if the first day of the term is known.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from datetime import date
 from itertools import chain, islice, zip_longest
 from typing import Final
 
-from nodes.imports.cells import mark_of, says_no, says_nothing, whole_number
+from es.name_validation import plain
+from nodes.imports.cells import mark_of, says_no, says_nothing, whole_number, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, UNTIL, Column, cell_at, held_by
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
+from nodes.imports.request_rows import CLASSROOMS, DATES, DEPARTMENT, GROUP, PROGRAM, SECTIONS, SHIFT, WEEKDAYS, WEEKS
 from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser, is_time, most_say_when
-from nodes.imports.weekdays import NAMES, are_week
-from nodes.imports.wish_columns import CLASSROOMS, DATES, DEPARTMENT, GROUP, PROGRAM, SECTIONS, SHIFT, WEEKDAYS, WEEKS
-from nodes.imports.words import words_in
-from projections.rooms.domain.meeting_times import Hours
+from nodes.imports.time_parser import NAMES, AmbiguousText, MeetingTimeParser, are_week, is_time, most_say_when
+from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
+from projections.rooms.domain.meeting_times import Hours, Weeks, runs, week_set
 
 _DIGIT: Final = re.compile(r"\d")
 _DAY_NAMES: Final = frozenset(" ".join(NAMES).split())
@@ -25,6 +30,13 @@ _ROOM_COUNT_MAX: Final = 10
 
 _SAMPLE_CELLS: Final = 100
 """The number of cells sampled to infer a column's field."""
+
+_DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
+_WORDS: Final = re.compile(r"\b(?:weeks?|semanas?|wochen?|kw|semaines?|settiman[ae]|setman(?:a|es))\b\.?")
+_RANGE: Final = re.compile(r"(\d{1,2})(?: ?(?:-|a|to|bis|au) ?(\d{1,2}))?")
+_SEPARATORS: Final = re.compile(r" ?(?:[,;/+&]|\b(?:y|e|and|und|et|i)\b) ?")
+_DATE: Final = re.compile(r"(\d{4}|\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{2})(?:[T ].*)?")
+_DAYS_A_WEEK: Final = 7
 
 
 class RowTimesParser:
@@ -179,3 +191,70 @@ def passed_times(listing: DetectedTable) -> tuple[str, str, Sequence[str]] | Non
                 guess = PASSED
         fields.append(guess if column.holds == PASSED else column.holds)
     return None if found is None else (*found, fields)
+
+
+class RowWeeksParser:
+    """Parse the term weeks of a table's rows.
+
+    Date columns are used only if the term's `first_day` is given. The week that contains it is week 1.
+    """
+
+    def __init__(self, listing: DetectedTable, first_day: date | None) -> None:
+        self._columns = listing.places(WEEKS)
+        self._dates = listing.places(DATES) if first_day else ()
+        self._monday = first_day.toordinal() - first_day.weekday() if first_day else 0
+        cells = {cell_at(row, index) for row in listing.rows for index in self._dates}
+        written = [match for match in map(_DATE.fullmatch, cells) if match and len(match[1]) < 4]
+        self._is_day_first = any(int(match[1]) > 12 for match in written)
+        self._is_month_first = any(int(match[3]) > 12 for match in written)
+
+    def weeks(self, row: Row) -> Weeks:
+        """Return a row's weeks as a bit set (0 means every week), or raise `AmbiguousText`."""
+        weeks: Weeks = 0
+        for index in self._columns:
+            if not says_nothing(cell := cell_at(row, index)):
+                weeks |= _weeks_in(cell)
+        days = [self._week(cell) for index in self._dates if not says_nothing(cell := cell_at(row, index))]
+        if days:
+            weeks |= week_set(range(min(days), max(days) + 1))
+        if len(runs(weeks)) > WEEK_TEXTS_MAX:
+            raise AmbiguousText("many_weeks", str(WEEK_TEXTS_MAX))
+        return weeks
+
+    def _week(self, cell: str) -> int:
+        """Return the number of the term week that contains a date, or raise `AmbiguousText`."""
+        day = self._day(cell)
+        number = 1 + (day.toordinal() - self._monday) // _DAYS_A_WEEK
+        if not 1 <= number <= WEEKS_MAX:
+            raise AmbiguousText("not_in_term", cell)
+        return number
+
+    def _day(self, cell: str) -> date:
+        match = _DATE.fullmatch(cell)
+        if match is None:
+            raise AmbiguousText("no_date", cell)
+        first, second, last = (int(match[part]) for part in (1, 3, 4))
+        if len(match[1]) == 4:
+            year, month, day = first, second, last
+        elif self._is_day_first == self._is_month_first:
+            raise AmbiguousText("unclear_date", cell)
+        else:
+            day, month = (first, second) if self._is_day_first else (second, first)
+            year = last if last > 99 else 2000 + last
+        try:
+            return date(year, month, day)
+        except ValueError:
+            raise AmbiguousText("no_date", cell) from None
+
+
+def _weeks_in(cell: str) -> Weeks:
+    """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `AmbiguousText`."""
+    text = _WORDS.sub("", _DASHES.sub("-", plain(cell))).strip()
+    numbers: list[int] = []
+    for part in _SEPARATORS.split(text):
+        run = _RANGE.fullmatch(part.strip())
+        span: Sequence[int] = range(int(run[1]), int(run[2] or run[1]) + 1) if run else ()
+        if not span or not 1 <= span[0] <= span[-1] <= WEEKS_MAX:
+            raise AmbiguousText("no_weeks", cell)
+        numbers += span
+    return week_set(numbers)

@@ -14,10 +14,10 @@ from nodes.imports.columns import FACULTY, Column
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import read_source
 from nodes.imports.meeting_rows import passed_times
+from nodes.imports.request_rows import WISHES as WISHES
 from nodes.imports.request_rows import ParsedRequestRow, RequestRowParser
 from nodes.imports.sections import SkippedRow, find_sections, read_sections
 from nodes.imports.table_detection import find_listing
-from nodes.imports.wish_columns import WISHES as WISHES
 from projections.rooms.planning.preview import ImportedRequest
 
 _ID_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")

@@ -11,12 +11,10 @@ from es.name_validation import composed
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, PASSED, SEATS
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
-from nodes.imports.meeting_rows import RowTimesParser, with_checked_columns
-from nodes.imports.request_rows import ParsedRequestRow, RequestRowParser
+from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, with_checked_columns
+from nodes.imports.request_rows import GROUP, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
 from nodes.imports.table_detection import DetectedTable, find_listing
-from nodes.imports.term_weeks import RowWeeksParser
 from nodes.imports.time_parser import AmbiguousText
-from nodes.imports.wish_columns import GROUP, SECTIONS, WEEKDAYS
 from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, in_order, meetings
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY

@@ -12,9 +12,8 @@ from typing import Final
 from es.name_validation import composed, plain
 from nodes.config.text_encoding import decoded
 from nodes.imports.cells import labels_in
-from nodes.imports.code_page import decoded_as_western
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.files.tables import read_source
+from nodes.imports.files.tables import decoded_as_western, read_source
 
 _NAMES: Final = frozenset((
     "nombre", "nombres", "name", "names", "estudiante", "student", "alumno", "usuario", "user", "persona", "person",

@@ -11,8 +11,8 @@ from starlette.responses import Response
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
+from nodes.imports.request_rows import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.imports.sections import SkippedRow
-from nodes.imports.wish_columns import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.rooms.wire.schema import Res
 from ops.rooms.hours_words import hours_in_words, unbroken
 from ops.rooms.room_ranges import TO, shortened
