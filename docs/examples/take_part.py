@@ -4,8 +4,8 @@ import asyncio
 import sys
 from pathlib import Path
 
-from nodes.chat.caller import open_sockets
-from nodes.chat.person import User
+from nodes.chat.clients import User
+from nodes.chat.rpc_client import open_sockets
 from nodes.config.file import load
 
 

@@ -1,4 +1,4 @@
-"""Lock service process, the I/O layer around nodes.chat.locks.
+"""Lock service process, the I/O layer around nodes.chat.lock_table.
 
 It obtains an epoch from the manager and regularly confirms that this epoch is still the latest.
 """
@@ -14,12 +14,12 @@ from prometheus_client.metrics_core import Metric
 
 from es.errors import EsError
 from es.replication.clock_reading import ClockReading
-from nodes.chat.lines import asked_us
-from nodes.chat.locks import LockAnswer, LockTable
-from nodes.chat.part import ChatService, ServiceContext
+from nodes.chat.lock_table import LockAnswer, LockTable
+from nodes.chat.peer_connections import asked_us
+from nodes.chat.permissions import LOCKS
 from nodes.chat.principals import BINDER
-from nodes.chat.reception import IncomingRequest
-from nodes.chat.roles import LOCKS
+from nodes.chat.request_validation import IncomingRequest
+from nodes.chat.service_base import ChatService, ServiceContext
 from nodes.chat.wire import BUSY, OK, OVERTAKEN, Hold, Lock, Register
 from nodes.keys import principals
 from nodes.process.logs import logger

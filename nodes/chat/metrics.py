@@ -9,7 +9,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from nodes.chat.hub import SubscriptionHub
+from nodes.chat.subscriptions import SubscriptionHub
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
 

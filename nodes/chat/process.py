@@ -7,14 +7,14 @@ from functools import partial
 from typing import Final
 
 from nodes.chat import principals
-from nodes.chat.binder import NameService
-from nodes.chat.front import ManagerFrontend
-from nodes.chat.lines import PeerConnections
 from nodes.chat.lock_service import LockService
-from nodes.chat.part import ChatService, ServiceContext, ServiceRunner
-from nodes.chat.reception import RequestValidator
-from nodes.chat.roles import ROLES
-from nodes.chat.store import StoreService
+from nodes.chat.manager_frontend import ManagerFrontend
+from nodes.chat.name_service import NameService
+from nodes.chat.peer_connections import PeerConnections
+from nodes.chat.permissions import ROLES
+from nodes.chat.request_validation import RequestValidator
+from nodes.chat.service_base import ChatService, ServiceContext, ServiceRunner
+from nodes.chat.store_service import StoreService
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
 from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger

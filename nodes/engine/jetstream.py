@@ -1,7 +1,7 @@
 """A server's connection to the JetStreamLink stream that stores its log, and through NATS to the other servers.
 
-It replaces `nodes.replication.links.PeerLinks` and implements the engine protocol described in `es.engine.replica`. The
-NATS client runs in a background thread.
+It replaces `nodes.replication.peer_links.PeerLinks` and implements the engine protocol described in
+`es.engine.replica`. The NATS client runs in a background thread.
 """
 
 from __future__ import annotations

@@ -8,6 +8,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from nodes.keys.file_permissions import KeysUntrusted, owners_of, refuse_untrusted
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
@@ -17,7 +18,6 @@ from nodes.keys.public_keys import (
     load_allowed,
     public_name,
 )
-from nodes.keys.trust import KeysUntrusted, owners_of, refuse_untrusted
 
 
 class _FileVersion(NamedTuple):
@@ -44,7 +44,7 @@ class AllowList:
     - A file is ignored if it is unreadable, has the wrong name, or is writable by other users.
     - A key is ignored if two files assign it to different principals.
     - If there are more than ALLOWED_FILES_MAX files, no key is allowed.
-    - While other users can modify the directory, changes in it are ignored (nodes.keys.trust).
+    - While other users can modify the directory, changes in it are ignored (nodes.keys.file_permissions).
     """
 
     __slots__ = ("_by_curve", "_by_principal", "_directory", "_entries", "_keys", "_newest", "problems", "revoked")

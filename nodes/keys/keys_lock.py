@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from es.log.directory_lock import is_taken
+from nodes.keys.file_permissions import owners_of, refuse_untrusted
 from nodes.keys.key_file import KeysError, give_to_owner_of, make_directory
-from nodes.keys.trust import owners_of, refuse_untrusted
 
 LOCK_FILE: Final = ".lock"
 LOCK_WITHIN_S: Final = 5.0

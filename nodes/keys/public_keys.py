@@ -23,6 +23,7 @@ from pathlib import Path
 from stat import S_IWOTH
 from typing import Final, NamedTuple
 
+from nodes.keys.file_permissions import ALLOWED, refuse_changeable
 from nodes.keys.key_file import (
     ED25519_BYTES,
     ed25519_key,
@@ -37,7 +38,6 @@ from nodes.keys.key_file import (
 )
 from nodes.keys.key_file import KeysError as KeysError
 from nodes.keys.principals import Kinds, Principal, principal
-from nodes.keys.trust import ALLOWED, refuse_changeable
 
 ALLOWED_FILES_MAX: Final = 10_000
 """Maximum number of files in the allow-list directory."""

@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 import zmq
 
+from nodes.keys.file_permissions import owners_of, refuse_untrusted
 from nodes.keys.key_file import (
     KeysDamaged,
     KeysError,
@@ -45,7 +46,6 @@ from nodes.keys.public_keys import (
     principal_in,
     public_name,
 )
-from nodes.keys.trust import owners_of, refuse_untrusted
 
 State = tuple[tuple[int, int] | None, ...]
 """The inode and ctime (ns) of each file that may hold a principal's secret keys."""

@@ -27,7 +27,7 @@ from es.durability import DISK_REFUSES
 from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
-from nodes.process.notify import Watchdog, notify
+from nodes.process.systemd_notify import Watchdog, notify
 
 Socket = zmq.Socket[bytes]
 

@@ -41,16 +41,16 @@ from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
 from nodes.replication.checkpoints.issuer import CheckpointIssuer, how_to_refill
-from nodes.replication.client_doors import ClientSockets
+from nodes.replication.client_sockets import ClientSockets
+from nodes.replication.digests.manager import StateDigests
 from nodes.replication.digests.metrics import DigestMetrics
-from nodes.replication.digests.server import StateDigests
-from nodes.replication.heartbeats import HeartbeatSchedule
-from nodes.replication.links import PeerLinks
+from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.replication.log_writer import LogWriter
 from nodes.replication.metrics import KernelMetrics
-from nodes.replication.progress import ProgressLogger
+from nodes.replication.peer_links import PeerLinks
+from nodes.replication.progress_log import ProgressLogger
 from nodes.replication.server_status import ServerStatus
-from nodes.replication.snapshots.server import SnapshotManager
+from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits

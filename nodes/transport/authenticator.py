@@ -13,7 +13,7 @@ from typing import Final, NamedTuple, Protocol
 from zmq.utils import z85
 
 from es.replication.clock_reading import ClockReading
-from nodes.keys.followed_keys import CHECK_US
+from nodes.keys.allow_list_watcher import CHECK_US
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import fingerprint_of
 from nodes.process.logs import logger

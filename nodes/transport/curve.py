@@ -14,7 +14,7 @@ import zmq
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.followed_keys import AllowListWatcher
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_state

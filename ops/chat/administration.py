@@ -9,8 +9,8 @@ from typing import BinaryIO
 import click
 
 from es.name_validation import composed
-from nodes.chat.caller import calling
 from nodes.chat.principals import KINDS, PERSONS, USER
+from nodes.chat.rpc_client import calling
 from nodes.chat.wire import ShowGroup, ShowUser
 from nodes.keys.cluster_keys import revoke_keys
 from nodes.keys.principals import Principal

@@ -10,8 +10,8 @@ import click
 
 from es.limits import NAME_CHARS_MAX
 from es.name_validation import composed, plain
-from nodes.chat.caller import RequestFailed, Said, calling
 from nodes.chat.principals import MANAGER
+from nodes.chat.rpc_client import RequestFailed, Said, calling
 from nodes.keys.principals import is_person_name
 from ops.chat.founding import OPERATOR, ChatLocation
 from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit

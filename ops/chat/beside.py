@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from es.errors import EsError
-from nodes.chat.caller import RequestFailed
+from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
 from nodes.keys.cluster_keys import make_missing, not_let_in

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import click
 
-from nodes.chat.caller import RequestFailed, open_sockets
-from nodes.chat.person import Advertiser, Censor, ChatEvent, DeliveryUnknown, NumberedMessage, User
+from nodes.chat.clients import Advertiser, Censor, ChatEvent, DeliveryUnknown, NumberedMessage, User
+from nodes.chat.rpc_client import RequestFailed, open_sockets
 from nodes.chat.wire import EPOCH_NUMBERS
 from ops.chat.asking import named, person_argument, run
 from ops.chat.founding import place_of

@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from nodes.chat.caller import RequestFailed, RpcClient, calling
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCK, MANAGER, STORE, USER
-from nodes.chat.storage import COPIES
+from nodes.chat.quorum_client import COPIES
+from nodes.chat.rpc_client import RequestFailed, RpcClient, calling
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, PROFILES, ClusterConfig, ConfigError, ServiceConfig, one_host
 from nodes.config.file import render
 from nodes.keys.cluster_keys import make_keys, make_missing, not_let_in, rotate_keys

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import click
 
-from nodes.chat.caller import calling
-from nodes.chat.messages_file import MessageRecord
-from nodes.chat.storage import QuorumClient
+from nodes.chat.message_database import MessageRecord
+from nodes.chat.quorum_client import QuorumClient
+from nodes.chat.rpc_client import calling
 from ops.chat.administration import group_named
 from ops.chat.asking import run
 from ops.chat.conversation import short_number

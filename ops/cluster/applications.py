@@ -51,7 +51,7 @@ def projections_of(config: ClusterConfig) -> Sequence[Projection]:
 def roles_of(config: ClusterConfig) -> RolePermissions:
     """Return the access rules that define which principals may connect to each listener."""
     roles: RolePermissions = import_module(
-        "nodes.chat.roles" if config.application == CHAT else "nodes.rooms.roles"
+        "nodes.chat.permissions" if config.application == CHAT else "nodes.rooms.permissions"
     ).ROLES
     return roles
 

@@ -195,7 +195,7 @@ def ports(directory: Path, config_file: Path | None, output: str) -> None:
 def _ports(found: ClusterConfig) -> Iterator[dict[str, object]]:
     """Yield a row for each port, naming listeners as the configuration and `nodes.transport.authorization` do."""
     from nodes.replication.server import DOORS
-    from nodes.rooms.roles import PROGRAMS
+    from nodes.rooms.permissions import PROGRAMS
     from nodes.transport.authorization import HEARTBEATS, REQUESTS, WITNESS
 
     server_keys = DOORS if found.engine is None else (REQUESTS, HEARTBEATS)

@@ -23,7 +23,7 @@ from es.replication import events
 from es.replication.messages import ENGINE
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.engine import EngineConfig
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, head_path, read
 from nodes.replication.datadir import is_engines
 from ops.cluster.directory import config_in_force, is_on_trial, trial_engine, write_whole

@@ -16,7 +16,7 @@ from ops.terminal.options import configuration, process_options
 def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     """Set up logging and parent-death handling for this process, and return its configuration."""
     if options["parent"] is not None:
-        from nodes.process.parent import die_with_parent
+        from nodes.process.parent_death import die_with_parent
 
         die_with_parent(options["parent"])
     config = configuration(options["directory"], options["config_file"])

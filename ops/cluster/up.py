@@ -12,7 +12,7 @@ import click
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text
 from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.observe import fetch_status

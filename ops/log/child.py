@@ -19,7 +19,7 @@ import click
 
 from es.errors import LogDamaged
 from es.log.lmdb_log import DATA_FILE
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import only_while_waiting
 from ops.terminal.exits import INTERRUPTED
 

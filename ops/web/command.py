@@ -63,7 +63,7 @@ def web(context: click.Context, directory: Path, parent: int | None) -> None:
     directory = directory.absolute()
     config = configuration(directory, None)
     os.nice(NICENESS)
-    from nodes.process.parent import die_with_parent
+    from nodes.process.parent_death import die_with_parent
     from ops.web.process import listening, serve
 
     with listening(listen_port(config)) as port:

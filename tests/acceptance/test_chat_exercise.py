@@ -16,10 +16,10 @@ from typing import Any
 import pytest
 
 from es.replication.clock_reading import ClockReading
-from nodes.chat.caller import RequestFailed, RpcClient
-from nodes.chat.hub import SubscriptionHub
 from nodes.chat.principals import LOCKS, MANAGER
-from nodes.chat.storage import COPIES, QUORUM, STORES, QuorumClient
+from nodes.chat.quorum_client import COPIES, QUORUM, STORES, QuorumClient
+from nodes.chat.rpc_client import RequestFailed, RpcClient
+from nodes.chat.subscriptions import SubscriptionHub
 from nodes.chat.wire import Follow, Hold, Lock, Login, Lookup, Publish, Register, Renew, Unlock
 from nodes.config.cluster import http_address
 from nodes.keys.principals import Principal

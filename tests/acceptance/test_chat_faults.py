@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from nodes.chat.caller import RequestFailed, RpcClient
-from nodes.chat.messages_file import MessageRecord
+from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import LOCKS, MANAGER
-from nodes.chat.storage import STORES
+from nodes.chat.quorum_client import STORES
+from nodes.chat.rpc_client import RequestFailed, RpcClient
 from nodes.chat.wire import Lock, Login, Read, Renew
 from tests.process.running_chat import Party, RunningChat, party, running_chat, until
 from tests.process.running_cluster import wait_for

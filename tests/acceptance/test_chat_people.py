@@ -14,11 +14,11 @@ from urllib.parse import quote
 
 import pytest
 
-from nodes.chat.caller import RequestFailed
-from nodes.chat.messages_file import MessageRecord
-from nodes.chat.person import DeliveryUnknown, User
+from nodes.chat.clients import DeliveryUnknown, User
+from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import MANAGER
-from nodes.chat.storage import STORES, QuorumClient
+from nodes.chat.quorum_client import STORES, QuorumClient
+from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare
 from ops.cluster.observe import fetch_status

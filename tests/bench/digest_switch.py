@@ -19,8 +19,8 @@ from typing import Final
 
 from es.log.snapshot import Projection, state_digest
 from es.replication import digests
-from nodes.replication.digests import process
-from nodes.replication.digests.server import StateDigests
+from nodes.replication.digests import hashing_process
+from nodes.replication.digests.manager import StateDigests
 from ops import cli
 
 SLICE_US: Final = 1_000_000
@@ -77,7 +77,7 @@ def _install(file: Path) -> None:
     digests.INTERVAL_US = digests.SMALL_LOG_INTERVAL_US = SLICE_US  # type: ignore[misc]
     StateDigests._start = start_if_enabled  # type: ignore[method-assign]
     os.fork = timed_fork
-    process.state_digest = measured_digest  # type: ignore[attr-defined, assignment]
+    hashing_process.state_digest = measured_digest  # type: ignore[attr-defined, assignment]
     Thread(target=suspend_between_slices, daemon=True).start()
 
 

@@ -23,7 +23,7 @@ import click
 
 from nodes.config.cluster import DEFAULT_SECURITY, SECURITY, ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.roles import PROGRAMS
+from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import authorization
 from ops.cluster.observe import fetch_status
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_rows

@@ -20,7 +20,7 @@ import zmq
 
 from nodes.config.file import load
 from nodes.rooms import principals
-from nodes.rooms.roles import PROGRAMS
+from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import sockets
 from nodes.transport.authorization import REQUESTS
 from tests.bench.target import Caller, Target

@@ -20,11 +20,11 @@ from typing import Any, Final
 
 import click
 
-from nodes.chat.caller import RequestFailed, RpcClient, calling, open_sockets
-from nodes.chat.messages_file import MessageRecord
-from nodes.chat.person import ChatEvent, DeliveryUnknown, User
+from nodes.chat.clients import ChatEvent, DeliveryUnknown, User
+from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import MANAGER, USER
-from nodes.chat.storage import STORES
+from nodes.chat.quorum_client import STORES
+from nodes.chat.rpc_client import RequestFailed, RpcClient, calling, open_sockets
 from nodes.chat.wire import Read
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render

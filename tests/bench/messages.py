@@ -18,9 +18,9 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from nodes.chat.caller import calling, open_sockets
-from nodes.chat.person import ChatEvent, User
+from nodes.chat.clients import ChatEvent, User
 from nodes.chat.principals import MANAGER, USER
+from nodes.chat.rpc_client import calling, open_sockets
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.config.file import render
 from nodes.keys.principals import Principal

@@ -19,9 +19,9 @@ from typing import Any, Final, NamedTuple
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import SendAnswers
 from nodes.replication.metrics import KernelMetrics
+from nodes.rooms.latency_file import GATHER_S, TimingWriter
 from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.server.metrics import ServerMetrics
-from nodes.rooms.timing_file import GATHER_S, TimingWriter
 from ops import cli
 
 SLICE_S: Final = 0.25

@@ -19,9 +19,9 @@ from typing import Final
 
 import click
 
-from nodes.chat.caller import RequestFailed, calling, open_sockets
-from nodes.chat.person import User
+from nodes.chat.clients import User
 from nodes.chat.principals import MANAGER, USER
+from nodes.chat.rpc_client import RequestFailed, calling, open_sockets
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms import principals

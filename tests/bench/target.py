@@ -10,7 +10,7 @@ import msgpack
 
 from nodes.config.file import load
 from nodes.rooms import principals
-from nodes.rooms.roles import PROGRAMS
+from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket, SocketSecurity

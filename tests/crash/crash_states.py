@@ -26,7 +26,7 @@ from es.errors import LogDamaged
 from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE
 from es.log.verify import verify
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.lab.outcome import CheckFailure, CheckResult
 from tests.crash.crash_model import CrashPoint, crash_points, image
 from tests.crash.disks import scratch

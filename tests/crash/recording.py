@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.lab.outcome import UnsupportedHost
 
 SOURCE = Path(__file__).with_name("recorder.c")

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from tests.crash import disks
 from tests.crash.disks import PREFIX, scratch
 from tests.packaging.environments import REPOSITORY

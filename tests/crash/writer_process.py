@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from types import TracebackType
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 
 WRITES_MAX = 1_000_000
 """For a writer that something else ends."""

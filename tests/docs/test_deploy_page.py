@@ -14,7 +14,7 @@ import pytest
 from es.file_descriptors import RESERVED
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms import principals
-from nodes.rooms.roles import PROGRAMS
+from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import limits_within
 from ops.terminal.exits import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario

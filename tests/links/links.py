@@ -22,7 +22,7 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import PROFILES
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.cluster.running import interrupt_on_signals, undisturbed
 from ops.lab.drills.faults import PauseProcess
 from ops.lab.drills.trial import FaultScenario

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from nodes.chat.storage import COPIES
+from nodes.chat.quorum_client import COPIES
 from tests.observability.dashboard import RANGES_S, stat
 from tests.observability.queries import (
     MESSAGES_BOARD,

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.cluster.directory import config_in_force
 from ops.cluster.observe import fetch_status, observe, unreadiness
 from ops.lab.scratch import free_base_port

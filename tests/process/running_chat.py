@@ -9,9 +9,9 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from nodes.chat.caller import RequestFailed, RpcClient, Sockets, open_sockets
-from nodes.chat.person import Advertiser, Censor, ChatEvent, User
+from nodes.chat.clients import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, MANAGER, USER
+from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets, open_sockets
 from nodes.config.file import render
 from nodes.keys.principals import Principal
 from ops.chat.founding import OPERATOR, add_person, new_config

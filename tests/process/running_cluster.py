@@ -19,7 +19,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from nodes.config.cluster import BASE_PORTS, ClusterConfig
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.cluster.directory import config_in_force
 from ops.cluster.observe import fetch_status, observe, unreadiness
 from ops.lab.scratch import free_base_port

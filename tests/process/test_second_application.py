@@ -21,7 +21,7 @@ from nodes.config.cluster import ServerConfig
 from nodes.keys import principals
 from nodes.keys.cluster_keys import LOCAL
 from nodes.keys.principals import Principal
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.encoding import Encoding, encode_map, parse

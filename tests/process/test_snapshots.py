@@ -18,7 +18,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import DIRECTORY, SnapshotFiles
-from nodes.replication.snapshots.process import SnapshotJob
+from nodes.replication.snapshots.writer_process import SnapshotJob
 from ops.cluster.applications import projections_of
 from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
@@ -49,7 +49,7 @@ def directory(tmp_path: Path) -> Path:
         if last is not driver.batches[-1]:
             own, keys = config.server("a"), SigningKeys(config.keys, "a")
             job = SnapshotJob(SnapshotFiles(own.data, keys.of("a")), projections_of(config), keys.seed, os.getpid())
-            command = [sys.executable, "-m", "nodes.replication.snapshots.process"]
+            command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
             subprocess.run(command, input=pickle.dumps(job), check=True)
     return directory
 

@@ -17,7 +17,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import catch_up, state_digest
 from es.replication.fold import Fold
 from nodes.config.cluster import PROFILES
-from nodes.replication.digests.server import MISMATCH, MISMATCH_RESOLVED
+from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
 from nodes.rooms.catalog_file import rooms_of
 from ops.cluster.directory import log_directory, next_config
 from ops.cluster.prometheus.command import is_ready, observed_url

@@ -13,9 +13,9 @@ from es.codec import Batch, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
 from es.log import checkpoint
 from es.replication.messages import Message, Register, pack, unpack, unpack_register
-from nodes.replication import beats as wire_beats
+from nodes.replication import heartbeat_format as wire_beats
 from nodes.rooms import wire
-from nodes.rooms.server import jobs as worker_jobs
+from nodes.rooms.server import worker_protocol as worker_jobs
 from nodes.rooms.wire.schema import (
     DroppedMessage,
     InvalidMessage,

@@ -14,8 +14,8 @@ from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
+from nodes.rooms.permissions import PROGRAMS, ROLES
 from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
-from nodes.rooms.roles import PROGRAMS, ROLES
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from tests.process.running_cluster import REPOSITORY, environ, wait_for
 from tests.waiting import WITHIN_S
 

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from nodes.chat.caller import open_sockets
-from nodes.chat.person import User
+from nodes.chat.clients import User
+from nodes.chat.rpc_client import open_sockets
 from ops.chat.founding import place_of
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import REPOSITORY

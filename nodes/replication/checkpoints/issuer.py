@@ -24,7 +24,7 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger
 from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path
-from nodes.replication.checkpoints.keeper import UNSIGNED, PeerCheckpointStore
+from nodes.replication.checkpoints.peer_store import UNSIGNED, PeerCheckpointStore
 from nodes.replication.checkpoints.schedule import CheckpointSchedule
 from nodes.replication.checkpoints.writer import CheckpointWriter
 

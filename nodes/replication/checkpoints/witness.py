@@ -10,7 +10,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Message
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.signing_keys import SigningKeys
-from nodes.replication.checkpoints.keeper import PeerCheckpointStore
+from nodes.replication.checkpoints.peer_store import PeerCheckpointStore
 from nodes.replication.checkpoints.writer import CheckpointWriter
 
 KEYS_US: Final = 1_000_000

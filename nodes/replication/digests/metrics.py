@@ -8,7 +8,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from nodes.replication.digests.server import StateDigests
+from nodes.replication.digests.manager import StateDigests
 
 
 class DigestMetrics(Collector):

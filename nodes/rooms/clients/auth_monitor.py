@@ -14,7 +14,7 @@ from typing import Final
 
 import zmq
 
-from nodes.keys.followed_keys import CHECK_US
+from nodes.keys.allow_list_watcher import CHECK_US
 from nodes.process.loop import drain
 from nodes.rooms.wire.schema import Res
 from nodes.transport import tcp

@@ -21,7 +21,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, drain, read_clock
-from nodes.replication.beats import NODE_TOPIC, decode_node_beat
+from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.cluster_keys import ensure_keys

@@ -11,10 +11,10 @@ import zmq
 from nodes.config.cluster import ClusterConfig, FacultyConfig, ServerConfig
 from nodes.keys.allow_list import AllowList
 from nodes.process.loop import read_clock
-from nodes.replication.beats import NODE_TOPIC
+from nodes.replication.heartbeat_format import NODE_TOPIC
 from nodes.rooms import principals, wire
+from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import Principal
-from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import authorization, sockets
 from nodes.transport.encoding import Encoding

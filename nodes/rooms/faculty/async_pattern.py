@@ -9,8 +9,8 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import drain
-from nodes.rooms.faculty.shell import FacultyShell
-from nodes.rooms.faculty.uplinks import PersistentConnections
+from nodes.rooms.faculty.io_shell import FacultyShell
+from nodes.rooms.faculty.server_connections import PersistentConnections
 from nodes.transport.sockets import send_parts
 
 PATTERN: Final = "async"

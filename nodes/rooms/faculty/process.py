@@ -9,15 +9,15 @@ from typing import Final, NamedTuple
 from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
-from nodes.keys.followed_keys import AllowListWatcher
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger, set_log_node
 from nodes.process.loop import Loop, run_process
 from nodes.process.shared_loop import SharedLoopParticipant, SharedLoopView
 from nodes.rooms import principals
-from nodes.rooms.faculty import async_pattern, lbb_pattern
-from nodes.rooms.faculty.shell import FacultyShell, Uplink
-from nodes.rooms.roles import PROGRAMS, ROLES
+from nodes.rooms.faculty import async_pattern, broker_pattern
+from nodes.rooms.faculty.io_shell import FacultyShell, Uplink
+from nodes.rooms.permissions import PROGRAMS, ROLES
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import ConnectionLimits, connection_limits
@@ -34,7 +34,7 @@ REFUSE_US: Final = 20_000
 
 UPLINKS: Final[Mapping[str, Callable[[FacultyShell], Uplink]]] = {
     async_pattern.PATTERN: async_pattern.DealerUplink,
-    lbb_pattern.PATTERN: lbb_pattern.ReqUplink,
+    broker_pattern.PATTERN: broker_pattern.ReqUplink,
 }
 
 

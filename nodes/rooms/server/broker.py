@@ -25,7 +25,7 @@ from es.file_descriptors import with_reserve
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, drain
-from nodes.rooms.server.jobs import DECODE, ENCODE, READY, pack, unpack
+from nodes.rooms.server.worker_protocol import DECODE, ENCODE, READY, pack, unpack
 from nodes.transport import sockets
 from nodes.transport.encoding import SMALL_BYTES
 

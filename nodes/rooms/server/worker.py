@@ -13,8 +13,8 @@ from typing import Any
 from es.replication.clock_reading import ClockReading
 from nodes.process import logs
 from nodes.process.loop import Loop, drain, run_process
-from nodes.process.parent import die_with_parent
-from nodes.rooms.server.jobs import DECODE, DECODED, ENCODED, READY, decode_job, encode_job, pack, unpack
+from nodes.process.parent_death import die_with_parent
+from nodes.rooms.server.worker_protocol import DECODE, DECODED, ENCODED, READY, decode_job, encode_job, pack, unpack
 from nodes.transport import sockets
 
 

@@ -14,7 +14,7 @@ from urllib.request import urlopen
 import click
 
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.cluster.directory import config_in_force, write_whole
 from ops.cluster.prometheus.configuration import prometheus_yml
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, rules_yml

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from multiprocessing import active_children, get_context
 from typing import Any, TypeVar
 
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 
 TASKS_PER_PROCESS = 3
 """Tasks submitted per process: one running, and two queued while the caller waits for the oldest result."""

@@ -1,4 +1,4 @@
-"""Simulated faculty-to-server connections for both messaging patterns (see `nodes.rooms.faculty.uplinks`).
+"""Simulated faculty-to-server connections for both messaging patterns (see `nodes.rooms.faculty.server_connections`).
 
 On the virtual network, a connection is just a route name.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from nodes.rooms.faculty.uplinks import PerRequestConnections, PersistentConnections
+from nodes.rooms.faculty.server_connections import PerRequestConnections, PersistentConnections
 
 CONNECTIONS_MAX: Final = 2
 """Fewer connections than a faculty has requests in flight, so that some requests must wait."""

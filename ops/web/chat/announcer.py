@@ -16,9 +16,9 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from nodes.chat.caller import RequestFailed, RpcClient, Sockets
-from nodes.chat.person import DeliveryUnknown, NumberedMessage, User
+from nodes.chat.clients import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
+from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole

@@ -17,10 +17,10 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from es.name_validation import plain
-from nodes.chat.caller import RequestFailed, Sockets
-from nodes.chat.messages_file import MessageRecord
-from nodes.chat.person import Advertiser, Censor, ChatEvent, User
+from nodes.chat.clients import Advertiser, Censor, ChatEvent, User
+from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import ADVERTISER, CENSOR, USER
+from nodes.chat.rpc_client import RequestFailed, Sockets
 from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
 from ops.chat.founding import ANNOUNCER, NOTICES, ChatLocation

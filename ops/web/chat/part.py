@@ -14,7 +14,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route, WebSocketRoute
 from starlette.websockets import WebSocket
 
-from nodes.chat.caller import Sockets, open_sockets
+from nodes.chat.rpc_client import Sockets, open_sockets
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.web import hub, sessions

@@ -10,7 +10,7 @@ import asyncio
 from collections import OrderedDict
 from typing import Final, TypeAlias
 
-from nodes.chat.person import Advertiser, DeliveryUnknown, User
+from nodes.chat.clients import Advertiser, DeliveryUnknown, User
 
 REMEMBERED_MAX: Final = 10_000
 

@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from nodes.chat.caller import RequestFailed, RpcClient, Sockets
-from nodes.chat.messages_file import MessageRecord
-from nodes.chat.storage import QuorumClient
+from nodes.chat.message_database import MessageRecord
+from nodes.chat.quorum_client import QuorumClient
+from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import OPERATOR

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from nodes.chat.caller import _Connection, _Place, open_sockets
 from nodes.chat.principals import BINDER
+from nodes.chat.rpc_client import _Connection, _Place, open_sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import request_dealer
 

@@ -9,9 +9,9 @@ import pytest
 
 from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from nodes.chat import hub as hub_module
-from nodes.chat.hub import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, SubscriptionHub
-from nodes.chat.recent_numbers import KEPT_MAX, RecentNumbers
+from nodes.chat import subscriptions
+from nodes.chat.recent_message_numbers import KEPT_MAX, RecentNumbers
+from nodes.chat.subscriptions import HOLD_US, LEASE_US, NAMED_MAX, SETTLING_US, UNREAD_MAX, SubscriptionHub
 from nodes.chat.wire import Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, parse
@@ -184,7 +184,7 @@ def test_a_turn_sends_a_portion_and_keeps_the_order(monkeypatch: pytest.MonkeyPa
     heard(hub)
     for number in range(3):
         hub.publish(ANA, Publish("one", number, "text"), NOW)
-    monkeypatch.setattr(hub_module, "DELIVERIES_MAX", 4)
+    monkeypatch.setattr(subscriptions, "DELIVERIES_MAX", 4)
     turns = [heard(hub), heard(hub), heard(hub)]
     assert max(map(len, turns)) < 5
     assert [one for turn in turns for one in turn] == [

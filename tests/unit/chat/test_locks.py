@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from nodes.chat.locks import CONFIRMED_US, EPOCH_NUMBERS, LEASE_US, SUCCESSION_US, WAIT_US, LockAnswer, LockTable
+from nodes.chat.lock_table import CONFIRMED_US, EPOCH_NUMBERS, LEASE_US, SUCCESSION_US, WAIT_US, LockAnswer, LockTable
 from nodes.keys.principals import Principal
 
 ANA, LUIS, EVA = (Principal("user", name) for name in ("ana", "luis", "eva"))

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from nodes.chat import messages_file
-from nodes.chat.messages_file import FILE, MessageDatabase, MessageRecord, StoreFailed
+from nodes.chat import message_database
+from nodes.chat.message_database import FILE, MessageDatabase, MessageRecord, StoreFailed
 
 SAMPLE = Path(__file__).parent / "messages-format-1.sqlite.xz"
 """Written by the first release that had a chat."""
@@ -30,7 +30,7 @@ def test_a_message_is_kept_once_and_never_changed(file: MessageDatabase) -> None
 
 
 def test_pages_are_bounded_and_go_on_where_they_ended(file: MessageDatabase, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(messages_file, "PAGE_BYTES_MAX", 100)
+    monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 100)
     records = [HELLO._replace(number=number) for number in range(1, 9)]
     file.do([lambda it, one=one: it.add(one) for one in records])
     found: list[MessageRecord] = []
@@ -77,5 +77,5 @@ def test_a_new_manager_is_told_the_last_numbers_that_fit_an_answer(
     groups = ["Biología", "Física", "Biología", "Química"]
     file.do([lambda it, one=one: it.add(HELLO._replace(group=one[1], number=one[0])) for one in enumerate(groups)])
     assert file.recent_numbers() == {"Química": [3], "Biología": [2, 0], "Física": [1]}
-    monkeypatch.setattr(messages_file, "PAGE_BYTES_MAX", 20)
+    monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 20)
     assert file.recent_numbers() == {"Química": [3], "Biología": [2]}

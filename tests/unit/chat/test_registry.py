@@ -7,7 +7,7 @@ import random
 import pytest
 
 from es.machine import Accepted, ReadResult, Refused
-from nodes.chat.hub import SubscriptionHub
+from nodes.chat.subscriptions import SubscriptionHub
 from projections.chat import registry
 from projections.chat.checker import check_registry
 from projections.chat.events import EpochBegun, GroupCreated, GroupDestroyed, Joined, Left, Record, UserCreated

@@ -10,7 +10,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
 from nodes.rooms import wire
-from nodes.rooms.roles import ROLES
+from nodes.rooms.permissions import ROLES
 from nodes.rooms.wire.schema import Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator

@@ -14,7 +14,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop
 from nodes.rooms.server.broker import WAITING_BYTES_MAX, Broker, WorkerSlot
-from nodes.rooms.server.jobs import DECODED, READY, pack, unpack
+from nodes.rooms.server.worker_protocol import DECODED, READY, pack, unpack
 from nodes.transport import sockets
 from nodes.transport.encoding import SMALL_BYTES
 from nodes.transport.sockets import Socket

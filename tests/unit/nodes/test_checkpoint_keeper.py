@@ -14,7 +14,7 @@ from nodes.keys.public_keys import save_allowed
 from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.checkpoints.files import head_path, replace
-from nodes.replication.checkpoints.keeper import (
+from nodes.replication.checkpoints.peer_store import (
     ANOTHER_CLUSTER,
     CHECKS_MAX,
     CHECKS_US,

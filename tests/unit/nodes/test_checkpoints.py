@@ -24,7 +24,7 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path, read
 from nodes.replication.checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, CheckpointIssuer
-from nodes.replication.checkpoints.keeper import FLOOD, IMPLAUSIBLE, UNSIGNED
+from nodes.replication.checkpoints.peer_store import FLOOD, IMPLAUSIBLE, UNSIGNED
 from nodes.replication.checkpoints.witness import WitnessCheckpoints
 from tests.contract.chains import chain
 from tests.unit.nodes.signers import give_keys

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.rooms.roles import PROGRAMS
+from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import authorization
 from nodes.transport.connection_limits import (
     NEW_US,

@@ -17,8 +17,8 @@ from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms import principals
+from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
-from nodes.rooms.roles import ROLES
 from nodes.transport import authorization, rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import ConnectionLimits

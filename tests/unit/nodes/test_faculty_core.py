@@ -9,9 +9,9 @@ from typing import TypeVar
 import pytest
 
 from es.replication.clock_reading import ClockReading
-from nodes.replication.beats import ServerHeartbeat
+from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import wire
-from nodes.rooms.faculty import past
+from nodes.rooms.faculty import finished_transactions
 from nodes.rooms.faculty.core import BACKOFF_MAX, WAITERS_MAX, FacultyCore, FacultySettings, accept_whole
 from nodes.rooms.faculty.effects import (
     AbandonTransaction,
@@ -562,7 +562,7 @@ def test_a10_a_late_refusal_is_known_for_one_after_a_result_in_doubt_too(faculty
 
 
 def test_ended_requests_are_remembered_up_to_a_bound(faculty: Faculty, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(past, "ENDED_MAX", 2)
+    monkeypatch.setattr(finished_transactions, "ENDED_MAX", 2)
     for number in (1, 2, 1, 3):
         faculty.ask(REQUEST._replace(transaction_id=f"t{number}"))
         faculty.pass_ms(RETRY_MS)

@@ -17,12 +17,12 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.process.loop import Loop, drain
-from nodes.replication.beats import ServerHeartbeat, encode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, ask
-from nodes.rooms.faculty import async_pattern, lbb_pattern, program_registry
-from nodes.rooms.faculty.shell import FacultyShell, Uplink
-from nodes.rooms.roles import ROLES
+from nodes.rooms.faculty import async_pattern, broker_pattern, program_registry
+from nodes.rooms.faculty.io_shell import FacultyShell, Uplink
+from nodes.rooms.permissions import ROLES
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
@@ -102,7 +102,7 @@ class Stage:
         config = self._config(pattern, directory, wrong)
         uplinks: dict[str, Callable[[FacultyShell], Uplink]] = {
             "async": async_pattern.DealerUplink,
-            "lbb": lbb_pattern.ReqUplink,
+            "lbb": broker_pattern.ReqUplink,
         }
         program_registry.create(config.faculty(1).data)
         self._loop = Loop()
@@ -286,11 +286,11 @@ def test_what_comes_together_leaves_together(tmp_path: Path) -> None:
 def test_a_req_faculty_opens_no_more_connections_than_its_bound(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    class Narrow(lbb_pattern.ReqUplink):
+    class Narrow(broker_pattern.ReqUplink):
         def __init__(self, shell: FacultyShell) -> None:
             super().__init__(shell, connections_max=2)
 
-    monkeypatch.setattr(lbb_pattern, "ReqUplink", Narrow)
+    monkeypatch.setattr(broker_pattern, "ReqUplink", Narrow)
     stage = Stage("lbb", tmp_path)
     try:
         stage.a.is_active = stage.a.is_mute = True

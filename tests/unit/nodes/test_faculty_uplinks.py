@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from nodes.rooms import wire
-from nodes.rooms.faculty.uplinks import PerRequestConnections, PersistentConnections
+from nodes.rooms.faculty.server_connections import PerRequestConnections, PersistentConnections
 from projections.rooms.commands import Answer, Reserve
 
 

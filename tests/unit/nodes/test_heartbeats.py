@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from es.replication.clock_reading import ClockReading
-from nodes.replication.beats import ServerHeartbeat, decode_node_beat
-from nodes.replication.heartbeats import ALIVE_US, HeartbeatSchedule
+from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_beat
+from nodes.replication.heartbeat_schedule import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert
 from projections.rooms.machine import NAME
 from tests.unit.nodes.simulated_server import SimulatedServers

@@ -17,7 +17,7 @@ from nodes.config.cluster import one_host
 from nodes.keys import principals
 from nodes.process.loop import Loop
 from nodes.process.loop import drain as sockets_drain
-from nodes.replication.links import PeerLinks
+from nodes.replication.peer_links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
@@ -66,7 +66,7 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
         drained_at.append(next(readings))
         return sockets_drain(socket)
 
-    monkeypatch.setattr("nodes.replication.links.drain", drain)
+    monkeypatch.setattr("nodes.replication.peer_links.drain", drain)
     sent_us = 0
     while not heard.at:
         sent_us += 1

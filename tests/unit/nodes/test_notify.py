@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from es.replication.clock_reading import ClockReading
-from nodes.process import notify as notify_module
-from nodes.process.notify import Watchdog, notify
+from nodes.process import systemd_notify
+from nodes.process.systemd_notify import Watchdog, notify
 
 
 @pytest.fixture
 def systemd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
-    monkeypatch.setattr(notify_module, "SOCKET", str(tmp_path / "notify"))
+    monkeypatch.setattr(systemd_notify, "SOCKET", str(tmp_path / "notify"))
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as bound:
         bound.bind(str(tmp_path / "notify"))
         bound.settimeout(5)
@@ -30,7 +30,7 @@ def test_what_is_told_arrives(systemd: socket.socket) -> None:
 def test_a_process_that_turns_says_so_twice_in_each_interval(
     systemd: socket.socket, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(notify_module, "WATCHDOG_US", 30_000_000)
+    monkeypatch.setattr(systemd_notify, "WATCHDOG_US", 30_000_000)
     watchdog = Watchdog()
     for second in range(1, 32):
         watchdog.on_turn(ClockReading(second * 1_000_000, 0))

@@ -28,8 +28,8 @@ from nodes.rooms.clients.program_client import (
     draw_request,
 )
 from nodes.rooms.clients.request_attempt import attempt
+from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import Principal
-from nodes.rooms.roles import PROGRAMS
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN, CurveSecurity

@@ -10,11 +10,11 @@ import pytest
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
-from nodes.replication.beats import ServerHeartbeat
+from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import AnswerProgram, Effect, SubmitToServer
-from nodes.rooms.faculty.program_backlogs import (
+from nodes.rooms.faculty.program_queues import (
     BACKLOG_FULL,
     TURN_REQUESTS_MAX,
     UNDER_WAY_MAX,

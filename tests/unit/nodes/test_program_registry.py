@@ -9,7 +9,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from nodes.replication.datadir import initialise
-from nodes.rooms.faculty import program_registry, shell
+from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.cluster.directory import prepare
 from ops.terminal.exits import INTEGRITY, ending
@@ -83,7 +83,7 @@ def test_whose_configured_number_is_another_ones_is_told(tmp_path: Path) -> None
     faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
     program_registry.save(faculty.data, ProgramRegistry({"Sistemas": 1}, next_id=5).to_json())
     with capture_logs() as lines:
-        shell._programs_of(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
+        io_shell._programs_of(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
     [line] = lines
     assert (line["log_level"], line["program"], line["configured"], line["program_id"]) == ("warning", "Civil", 1, 5)
 

@@ -20,15 +20,15 @@ from nodes.process.errors import BindFailed
 from nodes.process.loop import Loop
 from nodes.replication.datadir import initialise
 from nodes.replication.server import Server
-from nodes.replication.snapshots.server import SnapshotManager
+from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.witness import WitnessShell
 from nodes.rooms import principals
 from nodes.rooms.cluster_keys import ensure_keys
 from nodes.rooms.faculty.async_pattern import DealerUplink
-from nodes.rooms.faculty.lbb_pattern import ReqUplink
-from nodes.rooms.faculty.shell import FacultyShell
+from nodes.rooms.faculty.broker_pattern import ReqUplink
+from nodes.rooms.faculty.io_shell import FacultyShell
+from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
-from nodes.rooms.roles import ROLES
 from nodes.rooms.server.process import application
 from nodes.transport import rebind, sockets
 from nodes.transport.authenticator import Authenticator

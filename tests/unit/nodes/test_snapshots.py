@@ -28,8 +28,8 @@ from nodes.keys.cluster_keys import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.process import SnapshotJob
-from nodes.replication.snapshots.server import EVENTS, SnapshotManager
+from nodes.replication.snapshots.manager import EVENTS, SnapshotManager
+from nodes.replication.snapshots.writer_process import SnapshotJob
 from tests.process.ledger_server import ROLES, LedgerFront
 from tests.unit.nodes.signers import give_keys
 from tests.unit.ops.command import REPOSITORY
@@ -181,7 +181,7 @@ class ForgetfulLedger(Ledger):
 def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: ClusterConfig) -> None:
     files, state = SnapshotFiles(config.server("a").data, ()), Fold([ForgetfulLedger()])
     job = pickle.dumps(SnapshotJob(files, [state], None, os.getpid()))
-    command = sys.executable, "-m", "nodes.replication.snapshots.process"
+    command = sys.executable, "-m", "nodes.replication.snapshots.writer_process"
     done = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
     assert done.returncode == 1
     assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in done.stderr.decode()

@@ -20,8 +20,8 @@ from es.codec import LogEntry, encode_batch
 from es.replication.digests import SMALL_LOG_INTERVAL_US
 from es.replication.messages import Batches, Registered, StateDigest
 from es.testing.example_ledger import Credit, Ledger
-from nodes.replication.digests import process
-from nodes.replication.digests.server import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
+from nodes.replication.digests import hashing_process
+from nodes.replication.digests.manager import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
 from tests.process.running_cluster import wait_for
 from tests.unit.replication.driver import CLUSTER, B, Driver, register
 from tests.waiting import WITHIN_S
@@ -165,7 +165,7 @@ def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None
 
 
 def test_closing_leaves_no_child(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(process, "EXIT_WITHIN_S", WITHIN_S)
+    monkeypatch.setattr(hashing_process, "EXIT_WITHIN_S", WITHIN_S)
     primary.reach_point(fault=signal.pause)
     child = primary.child()
     primary.digests.close()

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from nodes.rooms import timing_file
-from nodes.rooms.timing_file import FILE_NAME, OLD_NAME, TimingWriter, read_timings
+from nodes.rooms import latency_file
+from nodes.rooms.latency_file import FILE_NAME, OLD_NAME, TimingWriter, read_timings
 from projections.rooms.history.latency import LatencySample
 
 T1 = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
@@ -21,7 +21,7 @@ def add(writer: TimingWriter, us: int, transaction_id: str = T1) -> None:
     writer.add([("ack_res", "lbb", "ACCEPTED", 3, 17, transaction_id, 1_000 + us, us)])
 
 
-def written(directory: Path, *us: int, file_bytes: int = timing_file.FILE_BYTES) -> None:
+def written(directory: Path, *us: int, file_bytes: int = latency_file.FILE_BYTES) -> None:
     writer = TimingWriter(directory, file_bytes)
     for one in us:
         add(writer, one)
@@ -131,7 +131,7 @@ def test_a_disk_that_refuses_costs_timings_and_nothing_else(tmp_path: Path, monk
                 raise OSError(errno.ENOSPC, "no space")
             return super().write(data)
 
-    monkeypatch.setattr(timing_file, "FileIO", Full)
+    monkeypatch.setattr(latency_file, "FileIO", Full)
     writer = TimingWriter(tmp_path)
     add(writer, 1)
     while writer.lost == 0:

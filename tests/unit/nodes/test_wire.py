@@ -9,7 +9,7 @@ import msgpack
 import pytest
 
 from nodes.rooms import wire
-from nodes.rooms.server.jobs import pack, tagged, unpack, untagged
+from nodes.rooms.server.worker_protocol import pack, tagged, unpack, untagged
 from nodes.rooms.wire.schema import (
     CloseRequest,
     DroppedMessage,

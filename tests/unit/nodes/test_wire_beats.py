@@ -6,7 +6,13 @@ import json
 
 import pytest
 
-from nodes.replication.beats import ALIVE_TOPIC, ServerHeartbeat, decode_node_beat, encode_alive_beat, encode_node_beat
+from nodes.replication.heartbeat_format import (
+    ALIVE_TOPIC,
+    ServerHeartbeat,
+    decode_node_beat,
+    encode_alive_beat,
+    encode_node_beat,
+)
 
 BEAT = ServerHeartbeat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555", ("a", "b"))
 

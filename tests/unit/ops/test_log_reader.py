@@ -18,7 +18,7 @@ from es.codec import Batch
 from es.log.base import LogWrite
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from ops.log.reader import held_by_all, opened
 from tests.contract.chains import IDENTITY, chain
 from tests.process.running_cluster import environ

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from nodes.rooms.latency_file import TimingWriter, read_timings
 from nodes.rooms.server.frontend_core import FrontendCore
-from nodes.rooms.timing_file import TimingWriter, read_timings
 from tests.bench.metrics_cost import compared, pairs
 from tests.bench.metrics_switch import WHAT_IS_MEASURED, Slice, Switch
 

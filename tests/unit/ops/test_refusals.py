@@ -9,7 +9,7 @@ import pytest
 
 from nodes.rooms import wire
 from nodes.rooms.faculty.effects import AnswerProgram
-from nodes.rooms.server import jobs
+from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.fields import check_unknown
 from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
 from nodes.transport.encoding import DEPTH_MAX, Encoding
@@ -117,8 +117,8 @@ def test_a_repeated_request_gets_the_same_reply_even_from_a_restored_snapshot(co
 @each_refusal
 @pytest.mark.parametrize("encoding", Encoding)
 def test_a_worker_process_encodes_the_code_and_values(encoding, command, code, values, spanish):
-    job = jobs.unpack(jobs.pack([jobs.tagged(reply(allocated(), command))]))
-    reason = received(jobs.encode_job(encoding.value, job)).reason
+    job = worker_protocol.unpack(worker_protocol.pack([worker_protocol.tagged(reply(allocated(), command))]))
+    reason = received(worker_protocol.encode_job(encoding.value, job)).reason
     assert (reason.code, reason.values) == (code, values)
 
 

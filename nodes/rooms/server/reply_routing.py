@@ -9,7 +9,7 @@ from typing import Any, Generic, Protocol, TypeAlias, TypeVar
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
-from nodes.rooms.server.jobs import tagged
+from nodes.rooms.server.worker_protocol import tagged
 from nodes.rooms.wire.schema import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, join
 from projections.rooms.commands import Proposal

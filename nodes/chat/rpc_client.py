@@ -21,11 +21,11 @@ import zmq
 
 from es.file_descriptors import keep_reserve
 from nodes.chat import wire
-from nodes.chat.locks import WAIT_US
+from nodes.chat.lock_table import WAIT_US
 from nodes.chat.principals import BINDER, KINDS, MANAGER
 from nodes.chat.wire import BUSY, NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE, Lookup
 from nodes.config.cluster import ClusterConfig, http_address
-from nodes.keys.followed_keys import AllowListWatcher
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal, principal
 from nodes.process.loop import drain
 from nodes.transport.curve import security_of

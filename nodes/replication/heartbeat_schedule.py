@@ -7,7 +7,7 @@ from typing import Final
 from es.name_validation import TEXT_CHARS_MAX
 from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
-from nodes.replication.beats import ServerHeartbeat, encode_alive_beat, encode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_alive_beat, encode_node_beat
 
 ALIVE_US: Final = 1_000_000
 """The interval of `HB_ALIVE` heartbeats for older subscribers."""

@@ -14,11 +14,11 @@ from es.codec import Batch
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.replication.primary import PrimaryRole
-from nodes.chat.hub import SubscriptionHub
-from nodes.chat.lines import PeerConnections, forget
 from nodes.chat.metrics import HubMetrics
+from nodes.chat.peer_connections import PeerConnections, forget
 from nodes.chat.principals import BINDER, STORE, part
-from nodes.chat.reception import IncomingRequest, RequestValidator
+from nodes.chat.request_validation import IncomingRequest, RequestValidator
+from nodes.chat.subscriptions import SubscriptionHub
 from nodes.chat.wire import (
     BUSY,
     NOT_ACTIVE,

@@ -1,4 +1,5 @@
-"""Store process: keep a copy of every message (nodes.chat.messages_file) and fetch missing ones from other stores."""
+"""Store process: keep a copy of every message (nodes.chat.message_database) and fetch missing ones from other stores.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +13,12 @@ from prometheus_client.metrics_core import Metric
 from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
-from nodes.chat.lines import forget
-from nodes.chat.messages_file import DatabaseWorker, Job, MessageDatabase, MessagePage, MessageRecord
-from nodes.chat.part import ChatService, ServiceContext
+from nodes.chat.message_database import DatabaseWorker, Job, MessageDatabase, MessagePage, MessageRecord
+from nodes.chat.peer_connections import forget
+from nodes.chat.permissions import STORES
 from nodes.chat.principals import BINDER, STORE
-from nodes.chat.reception import IncomingRequest
-from nodes.chat.roles import STORES
+from nodes.chat.request_validation import IncomingRequest
+from nodes.chat.service_base import ChatService, ServiceContext
 from nodes.chat.wire import BUSY, OK, Copy, Read, Recent, Register, Store
 from nodes.keys.principals import Principal
 from nodes.process.histogram import DISK_BOUNDS_US, Histogram

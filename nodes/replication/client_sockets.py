@@ -11,7 +11,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
 from nodes.replication.application import ApplicationFrontend
-from nodes.replication.heartbeats import HeartbeatSchedule
+from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import PEER_FULL, Listener

@@ -17,7 +17,7 @@ from typing import Final, NoReturn
 
 from es.codec import HASH_BYTES
 from es.log.snapshot import Projection, state_digest
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.process.priority import use_idle_priority
 
 RESULT_BYTES: Final = 512

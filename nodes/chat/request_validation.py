@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
-from nodes.chat.roles import ROLES
+from nodes.chat.permissions import ROLES
 from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, hear, verb_of
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, encode_map

@@ -10,9 +10,9 @@ import asyncio
 from collections.abc import Coroutine, Sequence
 from typing import Any, Final
 
-from nodes.chat.caller import RequestFailed, RpcClient, Said
-from nodes.chat.messages_file import MessageRecord
+from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import STORE
+from nodes.chat.rpc_client import RequestFailed, RpcClient, Said
 from nodes.chat.wire import CONFLICT, NO_QUORUM, QUORUM, Read, Store
 
 COPIES: Final = 5

@@ -28,7 +28,7 @@ from nodes.process.memory_file import memory_file
 from nodes.replication import datadir
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.process import SnapshotJob
+from nodes.replication.snapshots.writer_process import SnapshotJob
 
 EVENTS: Final = 10_000
 """The number of new events that triggers new snapshots. Replaying that many at startup takes less than a second."""
@@ -122,7 +122,7 @@ class SnapshotManager:
 
     def _start_process(self) -> subprocess.Popen[bytes]:
         job = SnapshotJob(self._files(), self._application.projections(), self._seed, os.getpid())
-        command = [sys.executable, "-m", "nodes.replication.snapshots.process"]
+        command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
         with memory_file() as file:
             pickle.dump(job, file)
             file.seek(0)

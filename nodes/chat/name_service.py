@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
-from nodes.chat.part import ChatService, ServiceContext
+from nodes.chat.permissions import BINDER
 from nodes.chat.principals import LOCKS, service_of
-from nodes.chat.reception import IncomingRequest
-from nodes.chat.roles import BINDER
+from nodes.chat.request_validation import IncomingRequest
+from nodes.chat.service_base import ChatService, ServiceContext
 from nodes.chat.wire import OK, OVERTAKEN, Register
 from nodes.keys.principals import Principal
 

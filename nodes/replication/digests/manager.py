@@ -18,7 +18,7 @@ from es.replication.digests import DigestComparer
 from es.replication.effects import SendMessage
 from es.replication.messages import StateDigest
 from nodes.process.logs import logger
-from nodes.replication.digests.process import DigestFailed, DigestProcess
+from nodes.replication.digests.hashing_process import DigestFailed, DigestProcess
 
 RESEND_US: Final = 5_000_000
 """The latest digest is sent again at this interval, because messages get lost and peers restart."""

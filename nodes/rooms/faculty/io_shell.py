@@ -18,7 +18,7 @@ from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.keys import principals
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
-from nodes.replication.beats import NODE_TOPIC, decode_node_beat
+from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
 from nodes.rooms import wire
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
@@ -34,12 +34,12 @@ from nodes.rooms.faculty.effects import (
     SubmitToServer,
 )
 from nodes.rooms.faculty.metrics import FacultyMetrics
-from nodes.rooms.faculty.program_backlogs import BACKLOG_FULL, ProgramQueues, ReplyRoute
+from nodes.rooms.faculty.program_queues import BACKLOG_FULL, ProgramQueues, ReplyRoute
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.faculty.unreachable_servers import UnreachableServers
+from nodes.rooms.latency_file import TimingWriter
+from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import program_id_of
-from nodes.rooms.roles import PROGRAMS
-from nodes.rooms.timing_file import TimingWriter
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator

@@ -1,4 +1,4 @@
-"""The process that writes a server's snapshots: `python -m nodes.replication.snapshots.process`.
+"""The process that writes a server's snapshots: `python -m nodes.replication.snapshots.writer_process`.
 
 It reads a pickled `SnapshotJob` from standard input.
 """
@@ -15,7 +15,7 @@ from es.errors import EsError
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import Projection, SnapshotUnusable, catch_up
 from es.replication.fold import Fold
-from nodes.process.parent import die_with_parent
+from nodes.process.parent_death import die_with_parent
 from nodes.process.priority import use_idle_priority
 from nodes.replication.snapshots.files import SnapshotFiles
 

@@ -14,9 +14,9 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 from nodes.chat import wire
-from nodes.chat.caller import RequestFailed, RpcClient, Said, Sockets
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCKS, MANAGER, USER
-from nodes.chat.storage import QuorumClient
+from nodes.chat.quorum_client import QuorumClient
+from nodes.chat.rpc_client import RequestFailed, RpcClient, Said, Sockets
 from nodes.chat.wire import Follow, Hold, Lock, Login, Logout, Publish, Renew, ShowGroup, Unfollow, Unlock
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal

@@ -17,7 +17,7 @@ from es.codec import Batch
 from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
 from nodes.chat.principals import ADVERTISER, USER
-from nodes.chat.recent_numbers import RecentNumbers
+from nodes.chat.recent_message_numbers import RecentNumbers
 from nodes.chat.wire import FOLLOWING, NOT_HERE, OK, QUORUM, Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, encode_map

@@ -15,8 +15,8 @@ from prometheus_client.registry import Collector
 
 from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
-from nodes.chat.lines import PeerConnections
-from nodes.chat.reception import IncomingRequest, RequestValidator
+from nodes.chat.peer_connections import PeerConnections
+from nodes.chat.request_validation import IncomingRequest, RequestValidator
 from nodes.config.cluster import ClusterConfig, ServiceConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
@@ -49,7 +49,7 @@ class ChatService:
     """
 
     door: str
-    """Name of the service's listening socket in nodes.chat.roles."""
+    """Name of the service's listening socket in nodes.chat.permissions."""
 
     def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         """Handle an authorized request. Reply now or later with `RequestValidator.answer`."""

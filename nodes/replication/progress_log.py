@@ -7,7 +7,7 @@ from typing import Final
 from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
 from nodes.process.logs import READING, logger
-from nodes.process.notify import notify
+from nodes.process.systemd_notify import notify
 
 EVERY_US: Final = 5_000_000
 
