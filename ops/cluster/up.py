@@ -24,8 +24,8 @@ from ops.cluster.running import (
     process_command,
     running_cluster,
 )
-from ops.rooms.first_rooms import first_rooms, refuse_others
-from ops.rooms.list_files import faculties_of, room_list_options
+from ops.rooms.initial_rooms import first_rooms, refuse_others
+from ops.rooms.options.import_files import faculties_of, room_list_options
 from ops.terminal.exits import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 from operator import attrgetter
 from typing import Any, Final
 
-from ops.rooms.allocation_filter import AllocationFilter
-from ops.rooms.room_ranges import shortened
+from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.terminal.output import TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
+from ops.text.room_ranges import shortened
 from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import Allocation, AllocationChange

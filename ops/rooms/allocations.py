@@ -8,8 +8,8 @@ import click
 
 from ops.log.log_point import LogPoint, at_option
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.allocation_output import print_allocations, print_records, time_cell
+from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
 from projections.rooms.history.store import RequestHistory

@@ -10,14 +10,14 @@ import click
 
 from es.name_validation import plain
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.hours_words import when_in_words
-from ops.rooms.reasons import in_words, rooms_in_words
-from ops.rooms.room_ranges import shortened
 from ops.rooms.stories import steps
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
-from ops.web.texts import texts_of
+from ops.text.requests import in_words, rooms_in_words
+from ops.text.room_ranges import shortened
+from ops.text.times import when_in_words
+from ops.text.translations import texts_of
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory

@@ -18,8 +18,8 @@ from ops.log.child import all_from_child
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
 from ops.log.longest import LogSource, log_options, longest_log, position_text
 from ops.log.reader import batches_until, end_of_reading, opened
-from ops.rooms.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.allocation_output import print_allocations, print_changes
+from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.exits import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option

@@ -10,8 +10,8 @@ import click
 from nodes.rooms.catalog_file import configured_catalog
 from ops.log.log_point import LogPoint, at_option
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.default_term import config_of_log, default_term, require_term, term_option
-from ops.rooms.when import hours_typed
+from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
+from ops.rooms.options.meeting_times import hours_typed
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.domain.catalog import SEATS_MAX, Room

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from ops.rooms.reasons import asked_in_words
-from ops.web.texts import Translations
+from ops.text.requests import asked_in_words
+from ops.text.translations import Translations
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED
 from projections.rooms.queries.requests import EndEvent, RequestLifecycle

@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Final, Literal, NamedTuple
 
-from ops.web.texts import clock
+from ops.text.translations import clock
 
 GATHERED_S: Final = 0.25
 """How long changes are collected before they are sent as one frame."""

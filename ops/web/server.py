@@ -22,12 +22,12 @@ from starlette.types import ASGIApp
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from ops.terminal.time_zone import zone_name
+from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
 from ops.web import sessions
 from ops.web.guards import guarded
 from ops.web.hub import Freshness, LiveUpdateHub, UpdatesMissed, shown
 from ops.web.people import UserSessions
 from ops.web.sessions import LOAD_ANEW, person_of
-from ops.web.texts import LANGUAGES, Translations, clock, day, moment, texts_of
 
 HERE: Final = Path(__file__).parent
 LIVE: Final = Freshness("live")

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from es.log.snapshot import state_digest
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
-from ops.rooms.allocation_filter import AllocationFilter
+from ops.rooms.options.allocation_filter import AllocationFilter
 from projections.rooms.commands import Change, Correct, Reserve
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay

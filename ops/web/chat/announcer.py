@@ -22,13 +22,13 @@ from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole
-from ops.rooms.hours_words import hours_in_words
 from ops.rooms.stories import reason_in_words
+from ops.text.times import hours_in_words
+from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_rooms import rooms_named
 from ops.web.codes import web_directory
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
-from ops.web.texts import LANGUAGES, Translations, texts_of
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.queries.event_log import LogEvent
 

@@ -25,11 +25,11 @@ from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
 from ops.chat.founding import ANNOUNCER, NOTICES, ChatLocation
 from ops.chat.notes import notes_of, take_note
+from ops.text.translations import Translations, clock, moment
 from ops.web.chat.announcer import RoomAnnouncer
 from ops.web.chat.program_rooms import ProgramRooms, ProgramSchedule
 from ops.web.chat.sendings import SendDeduplicator
 from ops.web.chat.stored import StoredMessages
-from ops.web.texts import Translations, clock, moment
 
 WAITING_MAX: Final = 1_000
 """Maximum number of frames queued for a slow browser. Beyond it, the page must reconnect."""

@@ -9,12 +9,12 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from ops.rooms.hours_words import times_in_words, weeks_in_words
-from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import times_in_words, weeks_in_words
+from ops.text.translations import Translations
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
-from ops.web.texts import Translations
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import in_order

@@ -15,7 +15,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CorrectRequest, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
-from ops.rooms.ask_faculty import ask_faculty
+from ops.rooms.services.submit import ask_faculty
 from ops.web.people import SignedInUser
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomCell

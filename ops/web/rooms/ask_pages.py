@@ -19,8 +19,8 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.cells import labels_in
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
-from ops.rooms.ask_faculty import lacks_hours
-from ops.rooms.hours_words import hours_in_words
+from ops.rooms.services.submit import lacks_hours
+from ops.text.times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.people import UserSessions
 from ops.web.rooms import request_pages

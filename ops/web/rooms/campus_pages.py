@@ -12,8 +12,9 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
-from ops.rooms.hours_words import duration_in_words, hours_in_words, unbroken
-from ops.rooms.reasons import in_words
+from ops.text.requests import in_words
+from ops.text.times import duration_in_words, hours_in_words, unbroken
+from ops.text.translations import Translations
 from ops.web.rooms.acts import corrections_of, operator_of
 from ops.web.rooms.exports import EXPORTS, file_of
 from ops.web.rooms.follower import LogFollower
@@ -31,7 +32,6 @@ from ops.web.rooms.plan import (
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Translations
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.requests import RequestLifecycle

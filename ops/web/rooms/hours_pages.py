@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.requests import one_section
 from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
-from ops.rooms.hours_words import hours_in_words
+from ops.text.times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.rooms import wish_pages
 from ops.web.rooms.acts import may_change

@@ -10,9 +10,9 @@ from starlette.datastructures import FormData
 from nodes.imports.columns import PASSED, Column
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
-from ops.rooms.room_ranges import TO, shortened
-from ops.rooms.send_wishes import BulkSubmission, rooms_now
-from ops.web.texts import Translations
+from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
+from ops.text.room_ranges import TO, shortened
+from ops.text.translations import Translations
 from projections.rooms.commands import Result
 
 SHOWN_LINES: Final = 5

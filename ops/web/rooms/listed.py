@@ -14,7 +14,7 @@ from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
 from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.reader import furthest, logs_here, place_of, read_committed
-from ops.rooms.send_wishes import BulkSubmission, rehearsed
+from ops.rooms.services.bulk_submit import BulkSubmission, rehearsed
 from ops.terminal.exits import CommandExit
 from ops.web.people import SignedInUser
 from projections.rooms.planning.preview import ImportedRequest, PreviewRow

@@ -12,17 +12,17 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.hours_words import hours_in_words
-from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import hours_in_words
+from ops.text.translations import Translations
 from ops.web.rooms.exports import file_of
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.log_words import KINDS, what, who
 from ops.web.rooms.plan import MapBuilding, RoomMaps, drawn
 from ops.web.rooms.proofs import LogVerifier
 from ops.web.server import page, texts_in
-from ops.web.texts import Translations
 from projections.rooms.queries.event_log import LogEvent
 
 PATH: Final = "/registro"

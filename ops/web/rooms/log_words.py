@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from ops.rooms.hours_words import hours_in_words
-from ops.rooms.reasons import rooms_in_words
+from ops.text.requests import rooms_in_words
+from ops.text.times import hours_in_words
+from ops.text.translations import Translations
 from ops.web.rooms.follower import LogFollower
-from ops.web.texts import Translations
 from projections.rooms.queries.event_log import LogEvent
 
 KINDS: Final = {

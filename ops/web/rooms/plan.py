@@ -16,12 +16,12 @@ from starlette.requests import Request
 from es.name_validation import plain
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
-from ops.rooms.hours_words import hours_in_words
-from ops.rooms.reasons import rooms_in_words
+from ops.text.requests import rooms_in_words
+from ops.text.times import hours_in_words
+from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.typed_hours import hours_typed
 from ops.web.server import texts_in
-from ops.web.texts import LANGUAGES, Translations, texts_of
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import Hours, do_meet, weeks_in
 from projections.rooms.queries.requests import RequestLifecycle

@@ -14,8 +14,8 @@ from urllib.parse import urlencode
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.wire.schema import Res
-from ops.rooms.hours_words import hours_in_words
-from ops.web.texts import Translations
+from ops.text.times import hours_in_words
+from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
 

@@ -14,9 +14,10 @@ from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.request_rows import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.wire.schema import Res
-from ops.rooms.hours_words import hours_in_words, unbroken
-from ops.rooms.room_ranges import TO, shortened
-from ops.rooms.send_wishes import rooms_now
+from ops.rooms.services.bulk_submit import rooms_now
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import hours_in_words, unbroken
+from ops.text.translations import Translations
 from ops.web.rooms import refusals
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.list_words import told, why_halted
@@ -24,7 +25,6 @@ from ops.web.rooms.listed import ImportJob, own_faculties
 from ops.web.rooms.plan import RoomMaps
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.preview import ImportedRequest, PreviewRow, SupersededAllocation

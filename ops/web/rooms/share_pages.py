@@ -12,13 +12,13 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.calendar_file import BUILDING, FACULTY, ROOM, figures
+from ops.rooms.services.exports import BUILDING, FACULTY, ROOM, figures
+from ops.text.translations import Translations
 from ops.web.rooms.exports import EXPORTS, file_of
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
 from ops.web.rooms.typed_hours import TimeInput, hours_typed
 from ops.web.server import page, texts_in
-from ops.web.texts import Translations
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.queries.room_status import SHARED
 from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery

@@ -12,10 +12,10 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from ops.cluster.observe import in_sync, label
+from ops.text.translations import Translations, moment
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.pulse import ClusterStatus, ClusterStatusCache
 from ops.web.server import page, texts_in
-from ops.web.texts import Translations, moment
 
 
 class ProcessRow(NamedTuple):

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
+from ops.text.translations import Translations
 from ops.web.rooms.list_words import told
-from ops.web.texts import Translations
 from projections.rooms.domain.meeting_times import Hours
 
 

@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.calendar_file import ICS, calendar_file, row_of
+from ops.rooms.services.exports import ICS, calendar_file, row_of
 from ops.web.rooms.exports import EXPORTS, attached, file_of
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps, asked_plan

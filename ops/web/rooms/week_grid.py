@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ops.rooms.hours_words import times_in_words, weeks_in_words
+from ops.text.times import times_in_words, weeks_in_words
 from projections.rooms.queries.timetable import Meeting, OpeningHours
 
 USUAL: Final = OpeningHours(8 * 60, 18 * 60, 5)

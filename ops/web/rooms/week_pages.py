@@ -13,15 +13,15 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
-from ops.rooms.hours_words import duration_in_words
-from ops.rooms.room_ranges import TO, shortened
 from ops.terminal.time_zone import local
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import duration_in_words
+from ops.text.translations import Translations
+from ops.text.translations import day as day_of
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomCell, RoomMap, RoomMaps, asked_plan
 from ops.web.rooms.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
-from ops.web.texts import Translations
-from ops.web.texts import day as day_of
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.queries.room_status import CLOSED

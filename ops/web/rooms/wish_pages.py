@@ -25,12 +25,13 @@ from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from ops.rooms.changed_rows import former_of, give_back
-from ops.rooms.reasons import asked_in_words
-from ops.rooms.room_ranges import TO, shortened
-from ops.rooms.send_wishes import BulkSubmission, ImportTarget, rooms_now
+from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, rooms_now
 from ops.rooms.stories import HOURS_CHANGED, ROW_CHANGED
 from ops.terminal.exits import CommandExit
 from ops.terminal.options import ClusterOptions
+from ops.text.requests import asked_in_words
+from ops.text.room_ranges import TO, shortened
+from ops.text.translations import Translations
 from ops.web.forms import form_of
 from ops.web.people import SignedInUser, UserSessions
 from ops.web.rooms import refusals
@@ -43,7 +44,6 @@ from ops.web.rooms.section_page import section_page
 from ops.web.rooms.uploads import Uploads
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from ops.web.texts import Translations
 from projections.rooms.commands import ACCEPTED, NO_SUCH_ROOM, Result
 from projections.rooms.planning.preview import ImportedRequest, PreviewRow
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 from uuid import UUID, uuid5
 
-from ops.rooms.send_wishes import outcome_of
+from ops.rooms.services.bulk_submit import outcome_of
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import Hours

@@ -24,7 +24,13 @@ OF_PYTHON = ("PYTHON", "LANG", "LC_")
 
 _forks = get_context("forkserver")
 _modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
-_of_room = ("ops.rooms.corrections", "ops.rooms.room_check", "ops.rooms.room_list", "ops.rooms.use", "ops.rooms.week")
+_of_room = (
+    "ops.rooms.corrections",
+    "ops.rooms.room_check",
+    "ops.rooms.room_list",
+    "ops.rooms.room_use",
+    "ops.rooms.room_week",
+)
 _forks.set_forkserver_preload(["rich.cells", *_modules, *_of_room])
 """Most of what a short command takes is Python's start and imports: here one process has done that for all."""
 

@@ -9,8 +9,8 @@ import pytest
 
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import CloseRequest, ProgramRequest, ReleaseRequest
-from ops.rooms import registrar as asking
-from ops.rooms import release_and_term as registrar
+from ops.rooms import operator_requests as asking
+from ops.rooms import release_and_close as registrar
 from ops.rooms import request
 from ops.terminal.options import where_of
 

@@ -11,12 +11,12 @@ import pytest
 
 from nodes.config.cluster import one_host
 from ops.chat.founding import ChatLocation
+from ops.text.translations import texts_of
 from ops.web.chat import program_rooms as module
 from ops.web.chat.announcer import TOLD, RoomAnnouncer
 from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
 from ops.web.rooms.follower import LogFollower
 from ops.web.rooms.plan import RoomMaps
-from ops.web.texts import texts_of
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of

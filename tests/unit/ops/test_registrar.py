@@ -29,9 +29,9 @@ from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
 from ops.cluster.directory import config_in_force
 from ops.lab.scratch import free_base_port
-from ops.rooms import registrar as asking
-from ops.rooms import release_and_term as registrar
-from ops.rooms.room_ranges import shortened
+from ops.rooms import operator_requests as asking
+from ops.rooms import release_and_close as registrar
+from ops.text.room_ranges import shortened
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.machine import RoomsMachine

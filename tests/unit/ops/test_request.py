@@ -21,8 +21,8 @@ from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context
 from ops.cli import cli
 from ops.cluster.directory import config_in_force
-from ops.rooms import ask_faculty
 from ops.rooms.request import _lines
+from ops.rooms.services import submit
 from ops.terminal.exits import leave_with
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -130,9 +130,9 @@ def test_signals_interrupt_only_while_the_command_waits(monkeypatch: pytest.Monk
         held.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
         return NoAnswer("t1", 1_500, 1)
 
-    monkeypatch.setattr(ask_faculty, "ask", ask)
+    monkeypatch.setattr(submit, "ask", ask)
     with context() as sockets:
-        ask_faculty.ask_faculty(ProgramRequest("Física", 7, 2), 1, "tcp://127.0.0.1:9", 1_000, OPEN, sockets)
+        submit.ask_faculty(ProgramRequest("Física", 7, 2), 1, "tcp://127.0.0.1:9", 1_000, OPEN, sockets)
     assert held >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.slips import request_instead
+from ops.rooms.request_prompts import request_instead
 
 ASKED = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)
 

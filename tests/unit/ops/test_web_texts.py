@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from nodes.imports.files.diagnostics import SENTENCES
-from ops.web.texts import LANGUAGES, texts_of
+from ops.text.translations import LANGUAGES, texts_of
 from projections.rooms.queries.room_status import STATES
 
 

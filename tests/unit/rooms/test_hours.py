@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from ops.rooms.ask_faculty import lacks_hours
-from ops.rooms.reasons import in_words
+from ops.rooms.services.submit import lacks_hours
+from ops.text.requests import in_words
+from ops.text.translations import texts_of
 from ops.web.rooms.refusals import in_words as refusal_in_words
-from ops.web.texts import texts_of
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, Room

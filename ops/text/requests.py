@@ -6,8 +6,8 @@ from typing import Final
 
 from markupsafe import Markup
 
-from ops.rooms.hours_words import days_in_words, listed, weeks_in_words, when_in_words
-from ops.web.texts import Translations, texts_of
+from ops.text.times import days_in_words, listed, weeks_in_words, when_in_words
+from ops.text.translations import Translations, texts_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
 
@@ -16,7 +16,7 @@ HAD_MAX: Final = 3
 
 
 def in_words(reason: ResultExplanation, language: str, *, is_page: bool = False) -> str:
-    """Describe a reason in `language`, one of `ops.web.texts.LANGUAGES`.
+    """Describe a reason in `language`, one of `ops.text.translations.LANGUAGES`.
 
     With `is_page`, return HTML markup that links to the other requests mentioned.
     """

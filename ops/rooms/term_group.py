@@ -8,7 +8,7 @@ from ops.terminal.lazy_group import LazyGroup
 
 
 @click.group(cls=LazyGroup, lazy={
-    "close": "ops.rooms.release_and_term:close",
+    "close": "ops.rooms.release_and_close:close",
     "list": "ops.rooms.allocations:list_terms",
     "open": "ops.rooms.term_open:open_term",
 })  # fmt: skip

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import click
 
 from es.name_validation import plain
-from ops.rooms.default_term import require_term
+from ops.rooms.options.default_term import require_term
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, Command
 from projections.rooms.domain.limits import ID_MAX

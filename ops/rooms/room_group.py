@@ -16,8 +16,8 @@ _CORRECTIONS = "ops.rooms.corrections"
     "move": f"{_CORRECTIONS}:move",
     "reopen": f"{_CORRECTIONS}:reopen",
     "swap": f"{_CORRECTIONS}:swap",
-    "use": "ops.rooms.use:use",
-    "week": "ops.rooms.week:week",
+    "use": "ops.rooms.room_use:use",
+    "week": "ops.rooms.room_week:week",
 })  # fmt: skip
 def room() -> None:
     """List a term's rooms, correct their allocations, and validate room files.

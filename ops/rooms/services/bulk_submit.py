@@ -21,11 +21,11 @@ from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
-from ops.rooms.ask_faculty import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ask_faculty, ignored_note, lacks_hours
-from ops.rooms.room_ranges import shortened
+from ops.rooms.services.submit import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exits import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import JSON, count, print_json, print_table
+from ops.text.room_ranges import shortened
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE, Result
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.machine import NAME, RoomsMachine

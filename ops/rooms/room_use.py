@@ -8,9 +8,9 @@ from typing import Any, Final
 import click
 
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.calendar_file import BUILDING, BY, FIGURES, ROOM, figures
-from ops.rooms.default_term import default_term, require_term, term_option
-from ops.rooms.when import hours_typed
+from ops.rooms.options.default_term import default_term, require_term, term_option
+from ops.rooms.options.meeting_times import hours_typed
+from ops.rooms.services.exports import BUILDING, BY, FIGURES, ROOM, figures
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, print_rows
 from projections.rooms.history.store import RequestHistory

@@ -11,8 +11,8 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context
 from ops.log.longest import from_longest_log
-from ops.rooms.ask_faculty import FOR_WHOLE_WEEK, lacks_hours
-from ops.rooms.slips import is_yes
+from ops.rooms.request_prompts import is_yes
+from ops.rooms.services.submit import FOR_WHOLE_WEEK, lacks_hours
 from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import in_a_row, printable

@@ -11,7 +11,7 @@ import click
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.rooms import RoomImport
 from nodes.rooms.catalog_file import configured_catalog
-from ops.rooms.list_files import print_remarks, rooms_in
+from ops.rooms.options.import_files import print_remarks, rooms_in
 from ops.terminal.exits import REFUSED, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count

@@ -1,4 +1,4 @@
-"""Export a term's meetings as an iCalendar file (RFC 5545)."""
+"""Export meetings and utilization as table rows, and a term's meetings as an iCalendar file (RFC 5545)."""
 
 from __future__ import annotations
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from ops.web.texts import Translations
+from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, Weeks, by_times, week_texts, weeks_in
 
 _TO: Final = "\N{EN DASH}"

@@ -1,0 +1,1 @@
+"""Operations on rooms that commands and pages share."""

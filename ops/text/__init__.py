@@ -1,0 +1,1 @@
+"""Localized text for terminals and pages."""
