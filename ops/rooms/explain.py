@@ -10,11 +10,10 @@ import click
 
 from es.name_validation import plain
 from ops.log.longest import from_longest_log, log_options
-from ops.rooms.stories import steps
 from ops.terminal.exits import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
-from ops.text.requests import in_words, rooms_in_words
+from ops.text.requests import in_words, rooms_in_words, steps
 from ops.text.room_ranges import shortened
 from ops.text.times import when_in_words
 from ops.text.translations import texts_of

@@ -16,10 +16,18 @@ from nodes.imports.requests import RequestImport, read_wishes
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
 from ops.log.longest import from_longest_log
-from ops.rooms.changed_rows import asks_to_replace, former_of, give_back
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_columns, print_remarks, read_list
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, outcome_of, rehearsed, send_all
+from ops.rooms.services.bulk_submit import (
+    BulkSubmission,
+    ImportTarget,
+    asks_to_replace,
+    former_of,
+    give_back,
+    outcome_of,
+    rehearsed,
+    send_all,
+)
 from ops.terminal.exits import OK, REFUSED, CommandExit
 from ops.terminal.output import JSON, count, in_a_row, print_table, printable
 from ops.terminal.question import confirmed

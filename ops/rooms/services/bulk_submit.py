@@ -1,12 +1,16 @@
-"""Submit imported requests in file order, so that each gets the rooms shown in the preview."""
+"""Submit the requests of an import in file order, so that each gets the rooms shown in the preview.
+
+If rows were edited after an earlier submission, their allocations are either replaced or kept.
+"""
 
 from __future__ import annotations
 
+import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Final, NamedTuple
 
 import click
@@ -16,20 +20,24 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.clients import concurrent_requests
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.operator_client import NoReply, ask_servers
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.program_client import NOT_LET_IN
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, ReleaseRequest, Res, fields_of
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.rooms.services.submit import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exits import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import JSON, count, print_json, print_table
+from ops.terminal.output import JSON, count, in_a_row, print_json, print_table, printable
+from ops.text.requests import ROW_CHANGED
 from ops.text.room_ranges import shortened
-from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE, Result
+from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, RELEASED, UNAVAILABLE, Result
+from projections.rooms.domain.meeting_times import hours_in_short
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.planning.preview import ImportedRequest, ImportPreview, PreviewRow
+from projections.rooms.planning.preview import ImportedRequest, ImportPreview, PreviewRow, SupersededAllocation
 
 AT_ONCE_MAX: Final = 50
 """The maximum number of requests in flight: enough to keep a cluster busy without being rate-limited."""
@@ -246,3 +254,46 @@ def rehearsed(
     faculties = {faculty.id: faculty.name for faculty in config.faculties}
     rehearsal = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
     return list(rehearsal.trials(wishes, term, again=again, replaces=replaces, changed=changed))
+
+
+def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:
+    """Return all earlier allocations that the import would supersede."""
+    return list(chain.from_iterable(trial.former for trial in trials))
+
+
+def asks_to_replace(trials: Sequence[PreviewRow], *, yes: bool) -> bool:
+    """Ask whether changed rows replace their sections' rooms. Raise CommandExit with `yes` or without a terminal."""
+    changed = [trial for trial in trials if trial.former]
+    for trial in changed:
+        had = "; ".join(f"{in_a_row(one.rooms)} at {hours_in_short(one.hours)}" for one in trial.former)
+        group = f" {trial.wish.fit.group}" if trial.wish.fit and trial.wish.fit.group else ""
+        click.echo(f"line {trial.wish.line}: {printable(trial.wish.program + group)} has {printable(had)}", err=True)
+    groups = f"{count(len(changed), 'group')} of changed rows"
+    if yes or not sys.stdin.isatty():
+        raise CommandExit(f"{groups} have rooms: pass --replace to release them, or --add to keep them too", REFUSED)
+    asked = f"{groups} have rooms: replace them, or add the new ones?"
+    chosen: str = click.prompt(asked, type=click.Choice(["replace", "add"]), err=True)
+    return chosen == "replace"
+
+
+def give_back(
+    former: Sequence[SupersededAllocation],
+    config: ClusterConfig,
+    speaker_of: Callable[[int], Principal],
+    reason: str = ROW_CHANGED,
+) -> None:
+    """Release superseded allocations. `speaker_of` maps a faculty id to the principal to authenticate as.
+
+    Raise CommandExit if a release fails, or KeysError.
+    """
+    servers = {server.name: server.requests for server in config.servers}
+    with context() as sockets:
+        for earlier in former:
+            speaker = speaker_of(earlier.faculty_id)
+            security = security_of(config, speaker)
+            asked = ReleaseRequest(earlier.transaction_id, earlier.faculty_id, reason)
+            reply = ask_servers(servers, asked, config.timing.answer_ms * 1_000, context=sockets, security=security)
+            if isinstance(reply, NoReply):
+                raise CommandExit(f"no primary answered {speaker}: run the same command again", UNREACHABLE)
+            if not isinstance(reply.answer, Res) or reply.answer.code != RELEASED:
+                raise CommandExit(f"could not release {earlier.transaction_id}: {reply.answer}", REFUSED)

@@ -22,7 +22,7 @@ from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
 from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole
-from ops.rooms.stories import reason_in_words
+from ops.text.requests import reason_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_rooms import rooms_named

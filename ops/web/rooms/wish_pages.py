@@ -24,12 +24,10 @@ from nodes.imports.requests import read_wishes
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
-from ops.rooms.changed_rows import former_of, give_back
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, rooms_now
-from ops.rooms.stories import HOURS_CHANGED, ROW_CHANGED
+from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, former_of, give_back, rooms_now
 from ops.terminal.exits import CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.text.requests import asked_in_words
+from ops.text.requests import HOURS_CHANGED, ROW_CHANGED, asked_in_words
 from ops.text.room_ranges import TO, shortened
 from ops.text.translations import Translations
 from ops.web.forms import form_of
