@@ -18,9 +18,9 @@ from ops.cluster.running import interrupt_on_signals
 from ops.terminal.exits import UNREACHABLE, CommandExit
 from ops.web.hub import LiveUpdateHub
 from ops.web.people import UserSessions
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.part import part
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.app import part
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import WebApp, build
 
 GRACE_S = 3

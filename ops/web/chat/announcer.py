@@ -27,8 +27,8 @@ from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_rooms import rooms_named
 from ops.web.codes import web_directory
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.queries.event_log import LogEvent
 

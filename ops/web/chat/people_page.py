@@ -16,8 +16,8 @@ from es.name_validation import plain
 from nodes.keys.principals import Principal
 from ops.web.chat.people import ChatUserSessions
 from ops.web.forms import form_of
-from ops.web.rooms.acts import operator_of
-from ops.web.rooms.exports import file_of
+from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.views.downloads import file_of
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 

@@ -13,8 +13,8 @@ from ops.terminal.time_zone import local
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import times_in_words, weeks_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import in_order

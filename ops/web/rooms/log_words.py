@@ -7,7 +7,7 @@ from typing import Final
 from ops.text.requests import rooms_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.live.follower import LogFollower
 from projections.rooms.queries.event_log import LogEvent
 
 KINDS: Final = {

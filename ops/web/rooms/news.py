@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from ops.web.hub import LiveUpdateHub
-from ops.web.rooms.follower import HistoryUpdate
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import HistoryUpdate
+from ops.web.rooms.views.room_map import RoomMaps
 
 
 def publish(hub: LiveUpdateHub, plans: RoomMaps, change: HistoryUpdate) -> None:

@@ -18,11 +18,11 @@ from ops.rooms.services.bulk_submit import rooms_now
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words, unbroken
 from ops.text.translations import Translations
-from ops.web.rooms import refusals
-from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.actions.imports import ImportJob, own_faculties
 from ops.web.rooms.list_words import told, why_halted
-from ops.web.rooms.listed import ImportJob, own_faculties
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views import messages
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, DENIED, Result
@@ -78,7 +78,7 @@ def section_row(
     elif result is not None and result.status == DENIED:
         why = say("sections.nothing", count=fit.seats)
     elif result is not None:
-        why = refusals.in_words(result.reason, say)
+        why = messages.in_words(result.reason, say)
     return SectionRow(
         wish.line, wish.program, fit.group, fit.seats or "", typed, unbroken(hours_in_words(fit.times, say)), gets, why,
         instead, is_known, request,

@@ -11,10 +11,10 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from ops.rooms.services.exports import ICS, calendar_file, row_of
-from ops.web.rooms.exports import EXPORTS, attached, file_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps, asked_plan
-from ops.web.rooms.week_pages import ABOUT, BUILDING, PATH, PROGRAM, ROOM
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.pages.week import ABOUT, BUILDING, PATH, PROGRAM, ROOM
+from ops.web.rooms.views.downloads import EXPORTS, attached, file_of
+from ops.web.rooms.views.room_map import RoomMaps, asked_plan
 from ops.web.server import page, texts_in
 from projections.rooms.queries.timetable import Meeting, week_of
 

@@ -18,8 +18,8 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.web.rooms import follower as module
-from ops.web.rooms.follower import HistoryUpdate, LogFollower
+from ops.web.rooms.live import follower as module
+from ops.web.rooms.live.follower import HistoryUpdate, LogFollower
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine

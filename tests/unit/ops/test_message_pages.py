@@ -25,9 +25,9 @@ from ops.web.chat.part import part
 from ops.web.chat.program_rooms import ProgramRooms
 from ops.web.chat.sendings import SendDeduplicator
 from ops.web.people import UserSessions
-from ops.web.rooms import part as rooms_part
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms import app as rooms_part
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import build
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

@@ -6,8 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import one_host
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

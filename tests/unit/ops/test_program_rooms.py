@@ -15,8 +15,8 @@ from ops.text.translations import texts_of
 from ops.web.chat import program_rooms as module
 from ops.web.chat.announcer import TOLD, RoomAnnouncer
 from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of

@@ -14,7 +14,7 @@ from nodes.rooms.wire.fields import check_unknown
 from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.text.translations import texts_of
-from ops.web.rooms.refusals import in_words
+from ops.web.rooms.views.messages import in_words
 from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of, weeks_of

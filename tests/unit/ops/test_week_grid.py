@@ -7,7 +7,7 @@ import pytest
 from nodes.imports.time_parser import MeetingTimeParser
 from ops.text.times import hours_in_words, unbroken
 from ops.text.translations import LANGUAGES, texts_of
-from ops.web.rooms.week_grid import GridBlock, blocks_of, hours_drawn
+from ops.web.rooms.views.week_grid import GridBlock, blocks_of, hours_drawn
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, hours_of
 from projections.rooms.queries.timetable import Meeting, OpeningHours

@@ -32,14 +32,14 @@ from ops.text.room_ranges import TO, shortened
 from ops.text.translations import Translations
 from ops.web.forms import form_of
 from ops.web.people import SignedInUser, UserSessions
-from ops.web.rooms import refusals
-from ops.web.rooms.acts import operator_of
-from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.imports import ImportJob, own_faculties, trials_of
+from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.list_words import held, refused, sheets_in, told, why_halted
-from ops.web.rooms.listed import ImportJob, own_faculties, trials_of
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.section_page import section_page
-from ops.web.rooms.uploads import Uploads
+from ops.web.rooms.views import messages
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, NO_SUCH_ROOM, Result
@@ -202,7 +202,7 @@ def _rows(
         if result is not None and result.status == ACCEPTED:
             gets = shortened(story.rooms if story else rooms_now(result), TO)
         elif result is not None:
-            why = refusals.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
+            why = messages.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
         number = story.number if story else None
         rows.append(
             ImportRow(wish, faculties[wish.faculty_id], asked, trial and trial.had, gets, why, is_known, number)

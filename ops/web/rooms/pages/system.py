@@ -13,8 +13,8 @@ from starlette.routing import BaseRoute, Route
 
 from ops.cluster.observe import in_sync, label
 from ops.text.translations import Translations, moment
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.pulse import ClusterStatus, ClusterStatusCache
+from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
+from ops.web.rooms.live.follower import LogFollower
 from ops.web.server import page, texts_in
 
 

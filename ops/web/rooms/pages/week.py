@@ -18,9 +18,9 @@ from ops.text.room_ranges import TO, shortened
 from ops.text.times import duration_in_words
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomCell, RoomMap, RoomMaps, asked_plan
-from ops.web.rooms.week_grid import GridColumn, blocks_of, hours_drawn, lasting
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMaps, asked_plan
+from ops.web.rooms.views.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
@@ -161,7 +161,9 @@ def _room_column(
 
 
 def _request_url(plan: RoomMap, cell: RoomCell, day: int, say: Translations) -> str | None:
-    """Return the URL of the request form (`ops.web.rooms.ask_pages`) for a room and day, with the times left open."""
+    """Return the URL of the request form (`ops.web.rooms.pages.new_request`) for a room and day, with the times left
+    open.
+    """
     if plan.is_over or cell.state == CLOSED:
         return None
     kind, when = "laboratorios" if cell.room.kind == LAB else "salones", say.table("short_days")[DAYS[day]]

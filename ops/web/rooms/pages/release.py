@@ -19,11 +19,11 @@ from nodes.rooms.wire.schema import CorrectRequest, ReleaseRequest, Res, TermCha
 from ops.text.times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.people import UserSessions
-from ops.web.rooms.acts import CommandSender, speaker_for
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.refusals import refused_at
-from ops.web.rooms.request_pages import PATH
-from ops.web.rooms.uploads import Uploads
+from ops.web.rooms.actions.commands import CommandSender, speaker_for
+from ops.web.rooms.actions.uploads import Uploads
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.pages.requests import PATH
+from ops.web.rooms.views.messages import refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import RELEASED, Answer, Change

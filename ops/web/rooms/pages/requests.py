@@ -19,9 +19,9 @@ from ops.text.requests import in_words, reason_in_words, rooms_in_words, steps
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.acts import may_change, operator_of, speaker_for
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMaps
+from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
@@ -136,7 +136,7 @@ def _left_s(request: Request, story: RequestLifecycle) -> int | None:
 
 
 def _prefilled_form_url(story: RequestLifecycle) -> str:
-    """Return the URL of the request form (`ops.web.rooms.ask_pages`), prefilled from this request."""
+    """Return the URL of the request form (`ops.web.rooms.pages.new_request`), prefilled from this request."""
     params = {
         "facultad": story.faculty_id, "programa": story.program, "salones": story.asked_classrooms,
         "laboratorios": story.asked_labs, "periodo": story.term, "menos": "1" if story.partial else "",

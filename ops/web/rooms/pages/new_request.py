@@ -23,12 +23,12 @@ from ops.rooms.services.submit import lacks_hours
 from ops.text.times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.people import UserSessions
-from ops.web.rooms import request_pages
-from ops.web.rooms.acts import CommandSender
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMap, RoomMaps, summary
-from ops.web.rooms.refusals import in_words
-from ops.web.rooms.typed_hours import hours_typed
+from ops.web.rooms.actions.commands import CommandSender
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.pages import requests
+from ops.web.rooms.views.messages import in_words
+from ops.web.rooms.views.room_map import RoomMap, RoomMaps, summary
+from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Reserve
@@ -115,7 +115,7 @@ def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMaps, acts: 
         if number is None:
             return _redirect(WAITING, values)
         lacks = "?semana=1" if res.status == ACCEPTED and lacks_hours(asked.fit, res.fit) else ""
-        return RedirectResponse(f"{request_pages.PATH}/{number}{lacks}", 303)
+        return RedirectResponse(f"{requests.PATH}/{number}{lacks}", 303)
 
     async def look_first(request: Request) -> Response:
         """Hold rooms for a few minutes and show them, so that the user can accept or reject them.
@@ -145,7 +145,7 @@ def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMaps, acts: 
             why = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
             return _redirect(PATH, values | {"id": str(uuid4())} | why)
         number = None if answer is None else await _wait_for_number(follower, faculty_id, values["id"], held=True)
-        return _redirect(WAITING, values) if number is None else RedirectResponse(f"{request_pages.PATH}/{number}", 303)
+        return _redirect(WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
 
     async def waiting(request: Request) -> Response:
         return page(request, "rooms/waiting.html", values=_values(request.query_params))

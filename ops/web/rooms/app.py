@@ -8,29 +8,29 @@ from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
 from ops.web import hub
-from ops.web.rooms import (
-    ask_pages,
-    campus_pages,
-    correction_pages,
-    hours_pages,
-    log_pages,
-    release_pages,
-    request_pages,
-    share_pages,
-    system_pages,
-    term_pages,
-    week_files,
-    week_pages,
-    wish_pages,
-)
-from ops.web.rooms.acts import CommandSender
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.listed import ImportJob
+from ops.web.rooms import week_files
+from ops.web.rooms.actions.commands import CommandSender
+from ops.web.rooms.actions.imports import ImportJob
+from ops.web.rooms.actions.uploads import Uploads
+from ops.web.rooms.live.cluster_status import ClusterStatusCache
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.news import publish
-from ops.web.rooms.plan import RoomMaps
-from ops.web.rooms.proofs import LogVerifier
-from ops.web.rooms.pulse import ClusterStatusCache
-from ops.web.rooms.uploads import Uploads
+from ops.web.rooms.pages import (
+    corrections,
+    edit_hours,
+    imports,
+    log,
+    new_request,
+    release,
+    requests,
+    rooms,
+    system,
+    terms,
+    utilization,
+    week,
+)
+from ops.web.rooms.views.room_map import RoomMaps
 from ops.web.server import NavigationEntry, WebApp
 
 
@@ -51,19 +51,19 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
-            *campus_pages.routes(follower, plans),
-            *week_pages.routes(follower, plans),
+            *rooms.routes(follower, plans),
+            *week.routes(follower, plans),
             *week_files.routes(follower, plans),
-            *share_pages.routes(follower, plans),
-            *request_pages.routes(follower, plans),
-            *ask_pages.routes(config, follower, plans, acts),
-            *wish_pages.routes(config, directory, follower, plans, uploads),
-            *hours_pages.routes(config, follower, uploads),
-            *correction_pages.routes(follower, plans, acts),
-            *release_pages.routes(follower, acts),
-            *term_pages.routes(follower, plans, acts, {faculty.id: faculty.name for faculty in config.faculties}),
-            *log_pages.routes(follower, plans, proofs),
-            *system_pages.routes(follower, ClusterStatusCache(config)),
+            *utilization.routes(follower, plans),
+            *requests.routes(follower, plans),
+            *new_request.routes(config, follower, plans, acts),
+            *imports.routes(config, directory, follower, plans, uploads),
+            *edit_hours.routes(config, follower, uploads),
+            *corrections.routes(follower, plans, acts),
+            *release.routes(follower, acts),
+            *terms.routes(follower, plans, acts, {faculty.id: faculty.name for faculty in config.faculties}),
+            *log.routes(follower, plans, proofs),
+            *system.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
             NavigationEntry("/aulas", "rooms.title"),

@@ -17,8 +17,8 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.rooms.services.submit import ask_faculty
 from ops.web.people import SignedInUser
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomCell
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.history.store import CONFIRMED

@@ -15,10 +15,10 @@ from es.name_validation import plain
 from ops.text.requests import in_words
 from ops.text.times import duration_in_words, hours_in_words, unbroken
 from ops.text.translations import Translations
-from ops.web.rooms.acts import corrections_of, operator_of
-from ops.web.rooms.exports import EXPORTS, file_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import (
+from ops.web.rooms.actions.commands import corrections_of, operator_of
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.downloads import EXPORTS, file_of
+from ops.web.rooms.views.room_map import (
     MapBuilding,
     RoomCell,
     RoomFilter,
@@ -29,7 +29,7 @@ from ops.web.rooms.plan import (
     drawn,
     summary,
 )
-from ops.web.rooms.typed_hours import hours_typed
+from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots

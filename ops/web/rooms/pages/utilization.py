@@ -14,10 +14,10 @@ from starlette.routing import BaseRoute, Route
 
 from ops.rooms.services.exports import BUILDING, FACULTY, ROOM, figures
 from ops.text.translations import Translations
-from ops.web.rooms.exports import EXPORTS, file_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
-from ops.web.rooms.typed_hours import TimeInput, hours_typed
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.downloads import EXPORTS, file_of
+from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
+from ops.web.rooms.views.time_input import TimeInput, hours_typed
 from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.queries.room_status import SHARED

@@ -21,12 +21,12 @@ from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.forms import form_of
 from ops.web.people import UserSessions
-from ops.web.rooms.acts import CLOSE, MOVE, REOPEN, SWAP, CommandSender, operator_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.plan import RoomMap, RoomMaps, asked_plan, drawn
-from ops.web.rooms.refusals import refused_at
-from ops.web.rooms.typed_hours import hours_typed
-from ops.web.rooms.uploads import Uploads
+from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN, SWAP, CommandSender, operator_of
+from ops.web.rooms.actions.uploads import Uploads
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.messages import refused_at
+from ops.web.rooms.views.room_map import RoomMap, RoomMaps, asked_plan, drawn
+from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import Change

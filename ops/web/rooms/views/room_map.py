@@ -19,8 +19,8 @@ from nodes.rooms.catalog_file import configured_catalog
 from ops.text.requests import rooms_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
-from ops.web.rooms.follower import LogFollower
-from ops.web.rooms.typed_hours import hours_typed
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import Hours, do_meet, weeks_in

@@ -14,13 +14,13 @@ from nodes.imports.requests import one_section
 from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
 from ops.text.times import hours_in_words
 from ops.web.forms import form_of
-from ops.web.rooms import wish_pages
-from ops.web.rooms.acts import may_change
-from ops.web.rooms.follower import LogFollower
+from ops.web.rooms.actions.commands import may_change
+from ops.web.rooms.actions.imports import ImportJob, trials_of
+from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.list_words import told
-from ops.web.rooms.listed import ImportJob, trials_of
-from ops.web.rooms.request_pages import PATH
-from ops.web.rooms.uploads import Uploads
+from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.pages import imports
+from ops.web.rooms.pages.requests import PATH
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED
@@ -68,7 +68,7 @@ def routes(config: ClusterConfig, follower: LogFollower, uploads: Uploads[Import
         if not trials or trials[0].result.status != ACCEPTED or not trials[0].former:
             return shown(request, story, typed, say("sections.nothing", count=fit.seats))
         listed = ImportJob(story.program, story.term, found, trials, replaces=True, changed=story.transaction_id)
-        return RedirectResponse(f"{wish_pages.PATH}/{uploads.keep(listed)}", 303)
+        return RedirectResponse(f"{imports.PATH}/{uploads.keep(listed)}", 303)
 
     path = PATH + "/{number:int}/horas"
     return [Route(path, form), Route(path, change, methods=["POST"])]

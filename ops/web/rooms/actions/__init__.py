@@ -1,0 +1,1 @@
+"""Commands and imports that users start from a page."""

@@ -1,0 +1,1 @@
+"""Background tasks that keep the data behind the pages current."""
