@@ -8,14 +8,12 @@ from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
 from ops.web import hub
-from ops.web.rooms import week_files
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.cluster_status import ClusterStatusCache
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
-from ops.web.rooms.news import publish
 from ops.web.rooms.pages import (
     corrections,
     edit_hours,
@@ -30,7 +28,7 @@ from ops.web.rooms.pages import (
     utilization,
     week,
 )
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMaps, publish
 from ops.web.server import NavigationEntry, WebApp
 
 
@@ -53,7 +51,6 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         routes=[
             *rooms.routes(follower, plans),
             *week.routes(follower, plans),
-            *week_files.routes(follower, plans),
             *utilization.routes(follower, plans),
             *requests.routes(follower, plans),
             *new_request.routes(config, follower, plans, acts),

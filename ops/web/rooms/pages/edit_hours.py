@@ -17,10 +17,10 @@ from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import may_change
 from ops.web.rooms.actions.imports import ImportJob, trials_of
 from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.list_words import told
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.pages import imports
 from ops.web.rooms.pages.requests import PATH
+from ops.web.rooms.views.messages import told
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED

@@ -1,9 +1,13 @@
-"""/aulas/semana: the weekly timetable of a room or program, a building's rooms on one day, and printable door signs."""
+"""/aulas/semana: the weekly timetable of a room or program, a building's rooms on one day, and door signs.
+
+/aulas/semana.ics, .xlsx and .csv serve a timetable as a download.
+"""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from datetime import date
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -13,12 +17,14 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
+from ops.rooms.services.exports import ICS, calendar_file, row_of
 from ops.terminal.time_zone import local
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import duration_in_words
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
 from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.views.downloads import EXPORTS, attached, file_of
 from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMaps, asked_plan
 from ops.web.rooms.views.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
@@ -33,6 +39,11 @@ ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"
 
 NEAR: Final = 20
 """The maximum number of suggestions when a name is not found."""
+
+HEADS = (
+    "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",
+    "rooms.seats", "request.faculty", "week.weeks",
+)  # fmt: skip
 
 
 class WeekSheet(NamedTuple):
@@ -115,7 +126,7 @@ def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
             is_program=about == PROGRAM, **shared,
         )  # fmt: skip
 
-    return [Route(PATH, week)]
+    return [Route(PATH, week), *_download_routes(follower, plans)]
 
 
 def _address(plan: RoomMap, plans: RoomMaps, about: str, name: str) -> str:
@@ -169,3 +180,37 @@ def _request_url(plan: RoomMap, cell: RoomCell, day: int, say: Translations) -> 
     kind, when = "laboratorios" if cell.room.kind == LAB else "salones", say.table("short_days")[DAYS[day]]
     asked = {"periodo": plan.term, kind: 1, "necesita": cell.room.id, "cuando": f"{when} "}
     return f"/pedir?{urlencode(asked)}"
+
+
+def _download_routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+    """Return the routes of the timetable downloads."""
+
+    def asked(request: Request) -> tuple[str, Sequence[Meeting]]:
+        """Return the file name and the meetings for the room, program, building or whole term in the query string."""
+        plan, wanted = asked_plan(request, plans), {name: request.query_params.get(name) or None for name in ABOUT}
+        meetings = week_of(
+            follower.chronicle, plan.term, room=wanted[ROOM], building=wanted[BUILDING], program=wanted[PROGRAM]
+        ) if plan.has_begun else ()  # fmt: skip
+        known = {name for cell in plan.cells for name in (cell.room.id, cell.room.building)}
+        names = [name for name in wanted.values() if name is not None]
+        for name in names:
+            if not meetings and name not in known:
+                raise HTTPException(404, texts_in(request)("week.none_such", name=name))
+        return " ".join((*names, plan.term)), meetings
+
+    async def table(request: Request) -> Response:
+        name, meetings = asked(request)
+        heads = [texts_in(request)(key) for key in HEADS]
+        return file_of(name, request.url.path, heads, [[*row_of(meeting).values()] for meeting in meetings])
+
+    async def calendar(request: Request) -> Response:
+        name, meetings = asked(request)
+        try:
+            first, last = (date.fromisoformat(request.query_params.get(day, "")) for day in ("desde", "hasta"))
+        except ValueError:
+            return page(request, "rooms/week_days.html", name=name, is_wrong=False)
+        if last < first:
+            return page(request, "rooms/week_days.html", 400, name=name, is_wrong=True)
+        return attached(f"{name}.{ICS}", calendar_file(follower.chronicle, meetings, first, last), "text/calendar")
+
+    return [Route(f"{PATH}.{ICS}", calendar), *(Route(f"{PATH}.{kind}", table) for kind in EXPORTS)]

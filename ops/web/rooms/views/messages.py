@@ -1,4 +1,4 @@
-"""Translate the cluster's refusals into the user's language.
+"""Localize the cluster's refusals, import diagnostics and log events.
 
 A refusal is translated from the code and values of its `DetailedReason`. Older servers do not send them and older
 faculties do not forward them; in that case they are recovered from the English text.
@@ -7,17 +7,26 @@ faculties do not forward them; in that case they are recovered from the English 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 from urllib.parse import urlencode
 
+from starlette.datastructures import FormData
 from starlette.responses import RedirectResponse, Response
 
+from nodes.imports.columns import PASSED, Column
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
+from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
+from ops.text.requests import rooms_in_words
+from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
-from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
+from ops.web.rooms.live.follower import LogFollower
+from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Result
 from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+from projections.rooms.queries.event_log import LogEvent
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
@@ -35,6 +44,19 @@ _LEGACY_PATTERNS: Final = {
         r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
     ),
 }
+
+SHOWN_LINES: Final = 5
+
+KINDS: Final = {
+    "proposed": ("Reserved",),
+    "denied": ("Denied",),
+    "answered": ("Confirmed", "Rejected", "Expired"),
+    "released": ("Released",),
+    "terms": ("CatalogAdopted", "TermOpened", "TermRelisted", "Corrected", "TermClosed"),
+    "names": ("FacultyRegistered", "ProgramRegistered"),
+    "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
+}
+"""The event types that each filter of the log page selects."""
 
 
 def in_words(reason: str | None, say: Translations) -> str:
@@ -86,3 +108,83 @@ def refused_at(here: str, answer: Res | None, say: Translations) -> Response:
     if answer is not None:
         query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
     return RedirectResponse(f"{here}{'&' if '?' in here else '?'}{urlencode(query)}", 303)
+
+
+def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
+    """Return a translated message for each note or error."""
+    return [_translate_diagnostic(remark, say) for remark in remarks]
+
+
+def refused(invalid: InvalidImportFile, say: Translations) -> str:
+    """Return the translated reason why a file could not be imported."""
+    return _translate_diagnostic(invalid.remark, say)
+
+
+def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
+    """Return the title of each imported column and the translated name of the field that it holds."""
+    known = say.table("lists.holds")
+    return [
+        (column.title or str(number), column.label or known.get(column.holds, say("lists.passed")))
+        for number, column in enumerate(columns, 1)
+        if column.holds != PASSED
+    ]
+
+
+def sheets_in(form: FormData) -> Sequence[str]:
+    """Return the worksheet names entered in the form, one per line."""
+    return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
+
+
+def why_halted(sending: BulkSubmission, say: Translations) -> Sequence[str]:
+    """Return the translated reasons why an import paused before sending its remaining requests."""
+    if sending.takes_whole_week:
+        return [say("wishes.whole_week")]
+    return [
+        say("wishes.other", line=wish.line, program=wish.program, got=_rooms(got, say), shown=_rooms(shown, say))
+        for wish, shown, got in sending.others
+    ] or [say("wishes.silent")]
+
+
+def _rooms(result: Result | Res, say: Translations) -> str:
+    return shortened(rooms_now(result), TO) or say("wishes.nothing")
+
+
+def _translate_diagnostic(remark: Diagnostic, say: Translations) -> str:
+    known = say.table("lists.holds")
+    a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
+    sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)
+    if remark.lines:
+        lines = ", ".join(map(str, remark.lines[:SHOWN_LINES])) + ("…" if len(remark.lines) > SHOWN_LINES else "")
+        sentence = say("lists.lines", count=len(remark.lines), lines=lines, sentence=sentence)
+    return sentence if remark.sheet is None else say("lists.sheet", sheet=remark.sheet, sentence=sentence)
+
+
+def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
+    """Describe an event in one sentence. Events of other applications are described only by their type."""
+    story = None if event.request is None else follower.requests.story(event.request)
+    if story is not None:
+        given = rooms_in_words(say, len(story.classrooms) + len(story.mobile), len(story.labs))
+        asked = rooms_in_words(say, story.asked_classrooms, story.asked_labs)
+        when = f" ({hours_in_words(story.hours, say)})" if story.hours else ""
+        program = f"{story.called}{when}"
+        return say(f"log.what.{event.type}", program=program, faculty=story.faculty, given=given, asked=asked)
+    fields = {name: value for name, value in event.body.items() if value is not None}
+    if event.type == "EpochStarted":
+        return say(f"log.epochs.{fields['cause']}", server=fields["primary"])
+    if event.type == "InSyncChanged":
+        return say("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
+    if event.type == "AlertRaised" and fields["code"] in say.table("log.alerts"):
+        return say(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
+    if event.type in say.table("log.what"):
+        return say(f"log.what.{event.type}", **fields)
+    return say("log.other", type=event.type)
+
+
+def who(actor: str, follower: LogFollower, say: Translations) -> str:
+    """Return the display name of an event's actor: a faculty, an operator or the cluster."""
+    kind, _, name = actor.partition(":")
+    if kind == "faculty":
+        return follower.chronicle.faculties[int(name)]
+    if kind != "operator":
+        return say("log.cluster")
+    return f"{say('people.operator')} ({name})" if name else say("people.operator")

@@ -1,4 +1,4 @@
-"""The room map: a term's rooms grouped by building, each with its state and occupant."""
+"""The room map of a term: its rooms by building, each with state and occupant, and live updates for open pages."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from nodes.rooms.catalog_file import configured_catalog
 from ops.text.requests import rooms_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.hub import LiveUpdateHub
+from ops.web.rooms.live.follower import HistoryUpdate, LogFollower
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
@@ -288,3 +289,17 @@ def asked_plan(request: Request, plans: RoomMaps) -> RoomMap:
 def address_of(plan: RoomMap, plans: RoomMaps) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
     return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
+
+
+def publish(hub: LiveUpdateHub, plans: RoomMaps, change: HistoryUpdate) -> None:
+    """Publish the live updates for a change of the read model.
+
+    `campus/TERM` carries the state of all rooms, and is sent only for terms that a page has requested. `request/NUMBER`
+    and `log/` only signal that something changed.
+    """
+    for term in change.terms:
+        if plans.is_shown(term):
+            hub.publish(plans.news(term))
+    for number in change.requests:
+        hub.publish({"about": f"request/{number}"})
+    hub.publish({"about": "log/", "seq": change.seq})
