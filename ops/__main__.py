@@ -14,7 +14,7 @@ def main() -> None:
 
         cli.main()
     except KeyboardInterrupt:
-        sys.exit(130)  # ops.terminal.exits.INTERRUPTED, which may not be imported yet
+        sys.exit(130)  # ops.terminal.exit_codes.INTERRUPTED, which may not be imported yet
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """The top-level `aulario` command.
 
-Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.terminal.exits`.
+Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.terminal.exit_codes`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import click
 
-from ops.terminal.exits import USAGE, CommandExit, leave_with
+from ops.terminal.exit_codes import USAGE, CommandExit, leave_with
 from ops.terminal.lazy_group import LazyGroup
 from ops.terminal.streams import ready_streams
 
@@ -32,7 +32,7 @@ VERBS = {
     "drill": _Verb("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
     "engine": _Verb("ops.cluster.engine:engine", "Store the log in a NATS JetStream stream."),
     "explain": _Verb("ops.rooms.explain:explain", "Explain the result of a request."),
-    "faculty": _Verb("ops.cluster.processes:faculty", "Run one faculty."),
+    "faculty": _Verb("ops.cluster.process_commands:faculty", "Run one faculty."),
     "init": _Verb("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
     "keys": _Verb("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
     "log": _Verb("ops.log.command:log", "Read a node's event log."),
@@ -47,14 +47,14 @@ VERBS = {
     "request": _Verb("ops.rooms.request:request", "Request rooms for a program, or from a file."),
     "restore": _Verb("ops.cluster.backup:restore", "Create a new cluster from a backup."),
     "room": _Verb("ops.rooms.room_group:room", "List, move and close rooms; validate room files."),
-    "server": _Verb("ops.cluster.processes:server", "Run one server (primary or backup)."),
+    "server": _Verb("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
     "sim": _Verb("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
     "status": _Verb("ops.cluster.status:status", "Show the status of every process of a cluster."),
     "switchover": _Verb("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
     "term": _Verb("ops.rooms.term_group:term", "List, open and close terms."),
     "up": _Verb("ops.cluster.up:up", "Run a whole cluster until it is stopped."),
     "web": _Verb("ops.web.command:web", "Serve a cluster's web interface."),
-    "witness": _Verb("ops.cluster.processes:witness", "Run the witness."),
+    "witness": _Verb("ops.cluster.process_commands:witness", "Run the witness."),
 }
 
 

@@ -15,10 +15,10 @@ from nodes.chat.wire import ShowGroup, ShowUser
 from nodes.keys.cluster_keys import revoke_keys
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import allowed_files, owner_of
-from ops.chat.asking import ask_manager, named, person_argument, person_name, run
-from ops.chat.founding import NOTICES, OPERATOR, ChatLocation, add_user, let_in, place_of
-from ops.chat.links import link_of
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.chat.bootstrap import NOTICES, OPERATOR, ChatLocation, add_user, let_in, place_of
+from ops.chat.command_helpers import ask_manager, named, person_argument, person_name, run
+from ops.chat.sign_in_links import link_of
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, printable
 from projections.chat.registry import CreateGroup, DestroyGroup, DestroyUser, Join, Leave
@@ -153,7 +153,7 @@ def add(
 def _read_people_file(file: BinaryIO) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
     from nodes.imports.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
-    from ops.chat.people_list import read_people
+    from ops.chat.people_import import read_people
 
     try:
         people = read_people(file.read())

@@ -8,10 +8,10 @@ from typing import Any
 import click
 
 from ops.chat.administration import group, person
-from ops.chat.conversation import advertise, censor, user
-from ops.chat.standby import LOOK_S, LockServiceMonitor
-from ops.chat.trace import trace
-from ops.cluster.processes import begin
+from ops.chat.lock_standby import LOOK_S, LockServiceMonitor
+from ops.chat.stored_messages import trace
+from ops.chat.terminal_clients import advertise, censor, user
+from ops.cluster.process_commands import begin
 from ops.terminal.options import process_options
 
 

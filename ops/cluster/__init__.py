@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-if not TYPE_CHECKING:  # new code imports from ops.cluster.running
+if not TYPE_CHECKING:  # new code imports from ops.cluster.launcher
     _LEGACY_NAMES: Final = {
         "FACULTIES",
         "INITIALISED_WITHIN_S",
@@ -19,6 +19,6 @@ if not TYPE_CHECKING:  # new code imports from ops.cluster.running
         """Resolve the names that `ops.cluster` exported before it became a package."""
         if name not in _LEGACY_NAMES:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from ops.cluster import running
+        from ops.cluster import launcher
 
-        return getattr(running, name)
+        return getattr(launcher, name)

@@ -33,13 +33,13 @@ from nodes.replication.datadir import initialise, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.cluster.applications import kinds_of, principals_of
 from ops.cluster.directory import config_in_force, config_path, write_whole
-from ops.cluster.reference import faculty_names
+from ops.cluster.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.child import from_child
 from ops.log.reader import committed, furthest, logs_here, logs_that_ran, opened
-from ops.terminal.exits import INTEGRITY, REFUSED, CommandExit
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option
 from ops.terminal.output import count
 

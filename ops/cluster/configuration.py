@@ -23,8 +23,8 @@ from ops.cluster.directory import (
     running_config,
     write_whole,
 )
-from ops.cluster.observe import process_names
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.cluster.status_polling import process_names
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
 from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_json, print_rows
 
@@ -82,7 +82,7 @@ def init(
     from es.log.lmdb_log import DATA_FILE
     from nodes.keys.cluster_keys import make_missing
     from nodes.replication.datadir import initialise
-    from ops.log.child import from_child
+    from ops.log.subprocess_reader import from_child
 
     with alone_in(directory):
         if data_only or not any((server.data / DATA_FILE).exists() for server in config.servers):
@@ -96,7 +96,7 @@ def init(
 
 
 def _write_units(directory: Path) -> None:
-    from ops.cluster.units import units
+    from ops.cluster.systemd_units import units
 
     (directory / "systemd").mkdir(exist_ok=True)
     for unit in units(next_config(directory), directory):
@@ -106,7 +106,7 @@ def _write_units(directory: Path) -> None:
 
 def _init_server(directory: Path, name: str) -> None:
     from nodes.replication.datadir import initialise_server
-    from ops.log.child import from_child
+    from ops.log.subprocess_reader import from_child
 
     config = next_config(directory)
     server = config.server(name)

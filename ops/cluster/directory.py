@@ -40,7 +40,7 @@ from nodes.config.cluster import (
 )
 from nodes.config.engine import EngineConfig
 from nodes.config.file import load, render
-from ops.cluster.reference import faculty_names
+from ops.cluster.sample_faculties import faculty_names
 
 FACULTIES = 10
 ROOMS_FILE = "aulario-rooms.csv"

@@ -27,10 +27,10 @@ from nodes.process.parent_death import die_with_parent
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, head_path, read
 from nodes.replication.datadir import is_engines
 from ops.cluster.directory import config_in_force, is_on_trial, trial_engine, write_whole
-from ops.cluster.observe import observe
-from ops.log.child import from_child
+from ops.cluster.status_polling import observe
 from ops.log.reader import committed, logs_here, logs_that_ran, opened, place_of
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
 from ops.terminal.output import count
 

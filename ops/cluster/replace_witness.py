@@ -15,7 +15,7 @@ from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms import principals
 from ops.cluster.applications import kinds_of
 from ops.cluster.directory import config_path, next_config
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 
 

@@ -21,8 +21,8 @@ from typing import IO, NamedTuple
 
 import ops
 from nodes.process.logs import READING
-from ops.cluster.copied_process import can_be_copied, run_as
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
+from ops.cluster.forked_process import can_be_copied, run_as
+from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
 
 RESTART_AFTER_S = 1.0
 RESTART_AFTER_MAX_S = 30.0

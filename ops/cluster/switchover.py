@@ -12,8 +12,8 @@ from typing import Any, Final
 import click
 
 from es.log.directory_lock import holder_of
-from ops.cluster.observe import in_sync, observe
-from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
+from ops.cluster.status_polling import in_sync, observe
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
 
 WITHIN_S: Final = 5.0

@@ -15,25 +15,19 @@ from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text
 from ops.cluster.directory import is_cluster, prepare
-from ops.cluster.observe import fetch_status
+from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, process_command, running_cluster
 from ops.cluster.prometheus.command import PROGRAM, grafana_command, is_ready, observed_url, program_path
-from ops.cluster.running import (
-    READY_WITHIN_S,
-    RunningCluster,
-    interrupt_on_signals,
-    process_command,
-    running_cluster,
-)
+from ops.cluster.status_polling import fetch_status
 from ops.rooms.initial_rooms import first_rooms, refuse_others
 from ops.rooms.options.import_files import faculties_of, room_list_options
-from ops.terminal.exits import CommandExit, StdoutWriteFailed
+from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
-from ops.web.codes import link_command
 from ops.web.command import is_in_journal, new_link, page_url
+from ops.web.sign_in_codes import link_command
 
 if TYPE_CHECKING:
-    from ops.chat.standby import LockServiceStandby
+    from ops.chat.lock_standby import LockServiceStandby
 
 TURN_S = 0.1
 WEB = "web"
@@ -143,7 +137,7 @@ def up(
         for name in cluster.absent:
             _report_exit(cluster, name, directory, restart=restart)
         if chat:
-            from ops.chat.beside import found_chat, start_chat
+            from ops.chat.companion_cluster import found_chat, start_chat
 
             start_chat(cluster, directory, restart=restart)
         if observe:
@@ -225,7 +219,7 @@ def _standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | N
     """Return the failover controller for a messenger's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
-    from ops.chat.standby import LockServiceStandby
+    from ops.chat.lock_standby import LockServiceStandby
 
     return LockServiceStandby(cluster, directory)
 

@@ -20,14 +20,14 @@ from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import PendingRequest
 from ops.cluster.directory import is_cluster, prepare
-from ops.cluster.running import interrupt_on_signals, running_cluster
+from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.lab.consistency_check import at_rest, until
 from ops.lab.reference_load import draw_load
-from ops.lab.report.stage import LoadDriver, opened_stage
-from ops.lab.scratch import free_base_port, scratch_directory
-from ops.lab.verdict import at_rest, until
+from ops.lab.report.load_driver import LoadDriver, opened_stage
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import opened
-from ops.terminal.exits import INTEGRITY, OK, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling

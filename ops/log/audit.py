@@ -19,9 +19,8 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
-from ops.cluster.this_machine import is_here, log_elsewhere
+from ops.cluster.local_servers import is_here, log_elsewhere
 from ops.log.backup_directory import check_marker
-from ops.log.child import from_child
 from ops.log.reader import (
     LOG_DIRECTORY,
     committed,
@@ -33,7 +32,8 @@ from ops.log.reader import (
     standalone_log,
 )
 from ops.log.receipts import RECEIPT, LoggedOutcomes, ReceiptFile, read_results, receipts_beyond
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, CommandExit
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling

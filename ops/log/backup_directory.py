@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 from es.log.base import EventLog
 from es.log.lmdb_log import damage_in
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.terminal.exit_codes import REFUSED, CommandExit
 
 LOG: Final = "log"
 ROOMS: Final = "rooms.csv"

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from es.errors import RemoteProtocolError
 from es.log.checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
 from nodes.config.text_encoding import line_of, lines_in
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 
 FILE_BYTES_MAX: Final = 16 << 20
 _FIELDS: Final = (*Checkpoint._fields, "signature")

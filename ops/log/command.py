@@ -16,11 +16,11 @@ import click
 
 from es.codec import Batch
 from ops.log import event_lines
-from ops.log.child import all_from_child
 from ops.log.follow import LogTailer
 from ops.log.reader import LOG_DIRECTORY, committed, opened
+from ops.log.subprocess_reader import all_from_child
 from ops.log.verify_command import checkpoint, verify
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows, print_timed_table
 from ops.terminal.streams import rest
 from projections.rooms.history.export import EventExporter, Row

@@ -12,7 +12,7 @@ from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from ops.log.reader import committed
-from ops.terminal.exits import INTEGRITY, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
 """How long to wait for a replacement after the log file disappears."""

@@ -12,7 +12,7 @@ import click
 
 from es.errors import LogDamaged
 from es.log.base import EventLog
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.time_zone import with_zone, zone_name
 
 _TIME: Final = re.compile(

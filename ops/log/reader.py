@@ -1,6 +1,7 @@
 """Read a server's log from another process, whether or not the server is running.
 
-A damaged log can kill its reader, so commands and pages call these functions in a child process (`ops.log.child`).
+A damaged log can kill its reader, so commands and pages call these functions in a child process
+(`ops.log.subprocess_reader`).
 """
 
 from __future__ import annotations
@@ -20,10 +21,10 @@ from es.log.snapshot import Projection, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.cluster.directory import config_in_force, config_path
-from ops.cluster.this_machine import log_elsewhere
+from ops.cluster.local_servers import log_elsewhere
 from ops.log.backup_directory import LOG, backup_containing, check_marker, is_backup
 from ops.log.log_point import LogPoint
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.time_zone import show_times_in
 
 _Projection = TypeVar("_Projection", bound=Projection)

@@ -13,10 +13,10 @@ from ops.cluster.public_key_file import PUBLIC_KEY_FILE
 from ops.log.backup_directory import backup_containing
 from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain
-from ops.log.child import from_child
 from ops.log.reader import LOG_DIRECTORY, config_beside, opened
+from ops.log.subprocess_reader import from_child
 from ops.log.verify import VerificationResult, verified
-from ops.terminal.exits import INTEGRITY, OK, REFUSED, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
 from ops.terminal.streams import telling

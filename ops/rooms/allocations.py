@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from ops.log.log_point import LogPoint, at_option
-from ops.log.longest import from_longest_log, log_options
+from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.allocation_output import print_allocations, print_records, time_cell
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.options import ClusterOptions

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import click
 
 from es.name_validation import plain
-from ops.log.longest import from_longest_log, log_options
-from ops.terminal.exits import USAGE, CommandExit
+from ops.log.most_recent_log import from_longest_log, log_options
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
 from ops.text.requests import in_words, rooms_in_words, steps

@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.rooms import RoomImport
 from nodes.rooms.catalog_file import configured_catalog
 from ops.rooms.options.import_files import print_remarks, rooms_in
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from projections.rooms.domain.catalog import LAB

@@ -32,7 +32,7 @@ from nodes.transport.authorization import REQUESTS
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import SocketSecurity, context
 from ops.cluster.keys import named_principal
-from ops.terminal.exits import INTERRUPTED, OK, REFUSED, UNREACHABLE
+from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE
 from ops.terminal.options import commands_if_not_reached, require_name
 from ops.terminal.output import JSON, count, print_json, printable, receipt_line
 from ops.terminal.streams import telling

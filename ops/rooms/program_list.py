@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import click
 
-from ops.log.longest import from_longest_log, log_options
+from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows

@@ -8,9 +8,9 @@ import click
 
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest, CorrectRequest, ReleaseRequest
-from ops.log.longest import from_longest_log
+from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import FACULTY_ID, ReplyOptions, as_option, ask, check, keys_again
-from ops.terminal.exits import CommandExit
+from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import (
     NAME,
     ClusterOptions,

@@ -14,13 +14,13 @@ from es.errors import LogDamaged
 from es.log.snapshot import state_digest
 from es.replication.events import APPLICATION as KERNEL
 from ops.log.backup_directory import check_marker
-from ops.log.child import all_from_child
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
-from ops.log.longest import LogSource, log_options, longest_log, position_text
+from ops.log.most_recent_log import LogSource, log_options, longest_log, position_text
 from ops.log.reader import batches_until, end_of_reading, opened
+from ops.log.subprocess_reader import all_from_child
 from ops.rooms.allocation_output import print_allocations, print_changes
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
-from ops.terminal.exits import INTEGRITY, USAGE, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
 from ops.terminal.progress import progress

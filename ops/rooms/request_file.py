@@ -15,7 +15,7 @@ from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.requests import RequestImport, read_wishes
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
-from ops.log.longest import from_longest_log
+from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_columns, print_remarks, read_list
 from ops.rooms.services.bulk_submit import (
@@ -28,9 +28,9 @@ from ops.rooms.services.bulk_submit import (
     rehearsed,
     send_all,
 )
-from ops.terminal.exits import OK, REFUSED, CommandExit
+from ops.terminal.confirmation import confirmed
+from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.output import JSON, count, in_a_row, print_table, printable
-from ops.terminal.question import confirmed
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.meeting_times import hours_in_short, week_texts
 from projections.rooms.domain.requirements import ANY

@@ -10,10 +10,10 @@ from nodes.rooms.clients.operator_client import NoReply, ProposalReply, ask_serv
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context
-from ops.log.longest import from_longest_log
+from ops.log.most_recent_log import from_longest_log
 from ops.rooms.request_prompts import is_yes
 from ops.rooms.services.submit import FOR_WHOLE_WEEK, lacks_hours
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import in_a_row, printable
 from projections.rooms.commands import Answer, Proposal, Reserve

@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from ops.rooms.options.import_files import faculties_of, print_rooms, remarks_fields, room_list_options, rooms_in
-from ops.terminal.exits import OK, REFUSED
+from ops.terminal.exit_codes import OK, REFUSED
 from ops.terminal.options import FILE_THERE, ClusterOptions, cluster_options
 from ops.terminal.output import JSON, TABLE, output_option, print_json
 

@@ -9,7 +9,7 @@ import click
 
 from nodes.rooms.catalog_file import configured_catalog
 from ops.log.log_point import LogPoint, at_option
-from ops.log.longest import from_longest_log, log_options
+from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
 from ops.rooms.options.meeting_times import hours_typed
 from ops.terminal.options import NAME, ClusterOptions

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import click
 
-from ops.log.longest import from_longest_log, log_options
+from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.rooms.options.meeting_times import hours_typed
 from ops.rooms.services.exports import BUILDING, BY, FIGURES, ROOM, figures

@@ -11,11 +11,11 @@ from typing import Any
 import click
 
 from ops.log.log_point import LogPoint, at_option
-from ops.log.longest import from_longest_log, log_options
+from ops.log.most_recent_log import from_longest_log, log_options
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.rooms.services.exports import COLUMNS, ICS, calendar_file, row_of
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.domain.name_matching import spelling

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from nodes.rooms.clients.interrupts import interruptible, only_while_waiting
-from ops.terminal.exits import OK, UNREACHABLE, StdoutWriteFailed
+from ops.terminal.exit_codes import OK, UNREACHABLE, StdoutWriteFailed
 
 
 class _Stream(io.FileIO):

@@ -14,7 +14,7 @@ from nodes.keys.secret_keys import load_secret
 from ops.cluster.directory import config_in_force
 from ops.cluster.keys import named_principal
 from ops.terminal.options import configuration, directory_option, parent_option
-from ops.web.codes import link_command, new_code
+from ops.web.sign_in_codes import link_command, new_code
 
 PORT = 9680
 """Default web port. A cluster with a base port uses the second-to-last port of its range instead."""
@@ -92,7 +92,7 @@ def link(directory: Path, speaker: Principal | None) -> None:
     config = config_in_force(directory)
     if speaker is not None and config.security == CURVE:
         load_secret(config.keys, speaker)  # raises if the key is missing
-    from ops.web.people import UserSessions
+    from ops.web.authentication import UserSessions
 
     UserSessions(config, directory).own_key("" if speaker is None else str(speaker))  # raises if the key is missing
     click.echo(new_link(directory, config, "" if speaker is None else str(speaker)))

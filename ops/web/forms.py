@@ -8,7 +8,7 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ops.web.guards import BODY_BYTES_MAX
+from ops.web.security_middleware import BODY_BYTES_MAX
 
 FIELDS_MAX: Final = 4_000
 """Maximum number of form fields. A form can have one field per room of a term."""

@@ -14,10 +14,10 @@ import uvicorn
 from es.durability import naming
 from nodes.config.cluster import CHAT, HOST, ClusterConfig
 from ops.cluster.directory import is_cluster
-from ops.cluster.running import interrupt_on_signals
-from ops.terminal.exits import UNREACHABLE, CommandExit
-from ops.web.hub import LiveUpdateHub
-from ops.web.people import UserSessions
+from ops.cluster.launcher import interrupt_on_signals
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
+from ops.web.authentication import UserSessions
+from ops.web.live_updates import LiveUpdateHub
 from ops.web.rooms.app import part
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMaps
@@ -78,12 +78,12 @@ def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
     rooms = part(config, directory, follower)
     if not is_cluster(directory / CHAT):
         return [rooms]
-    from ops.chat.founding import place_of
-    from ops.web.chat import part as chat
-    from ops.web.chat.announcer import RoomAnnouncer
-    from ops.web.chat.conversation import SharedChatState
+    from ops.chat.bootstrap import place_of
+    from ops.web.chat import app as chat
     from ops.web.chat.program_rooms import ProgramRooms
-    from ops.web.chat.sendings import SendDeduplicator
+    from ops.web.chat.room_announcer import RoomAnnouncer
+    from ops.web.chat.send_deduplication import SendDeduplicator
+    from ops.web.chat.websocket_session import SharedChatState
 
     place = place_of(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]

@@ -24,9 +24,9 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from ops.terminal.time_zone import zone_name
 from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
 from ops.web import sessions
-from ops.web.guards import guarded
-from ops.web.hub import Freshness, LiveUpdateHub, UpdatesMissed, shown
-from ops.web.people import UserSessions
+from ops.web.authentication import UserSessions
+from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, shown
+from ops.web.security_middleware import guarded
 from ops.web.sessions import LOAD_ANEW, person_of
 
 HERE: Final = Path(__file__).parent
@@ -116,7 +116,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
         zone                 the name of the time zone
-        person               the signed-in person (ops.web.people.SignedInUser), or None
+        person               the signed-in person (ops.web.authentication.SignedInUser), or None
         asked_for            the query parameters
         navigation, state, place, language, here, search     used by base.html
     """

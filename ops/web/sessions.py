@@ -15,9 +15,9 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket
 
 from ops.text.translations import LANGUAGES, wanted_language
+from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
 from ops.web.forms import form_of
-from ops.web.guards import is_from_proxy
-from ops.web.people import SESSION_S, SignedInUser, UserSessions
+from ops.web.security_middleware import is_from_proxy
 
 SIGN_IN: Final = "/entrar"
 SIGN_OUT: Final = "/salir"

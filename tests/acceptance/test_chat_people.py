@@ -21,8 +21,8 @@ from nodes.chat.quorum_client import STORES, QuorumClient
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare
-from ops.cluster.observe import fetch_status
-from ops.lab.scratch import free_base_port
+from ops.cluster.status_polling import fetch_status
+from ops.lab.scratch_directory import free_base_port
 from projections.chat.registry import CreateGroup, Join, Leave
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until
 from tests.process.running_cluster import aulario, environ

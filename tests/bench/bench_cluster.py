@@ -19,9 +19,9 @@ from nodes.config.cluster import PROFILES, SERVERS_MIN, ClusterConfig, FacultyNa
 from nodes.rooms import principals
 from nodes.rooms.cluster_keys import ensure_keys
 from ops.cluster.directory import config_in_force, run_directory
-from ops.cluster.running import RunningCluster, running_cluster
+from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround, plainly
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.bench import load, paced_load
 
 BUILDINGS: Final = 10

@@ -21,8 +21,8 @@ from nodes.rooms.wire.schema import CloseRequest
 from nodes.transport import sockets
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.curve import security_of
-from ops.cluster.observe import observe
-from ops.lab.report.usage import processor_s
+from ops.cluster.status_polling import observe
+from ops.lab.report.resource_usage import processor_s
 from tests.bench.bench_cluster import PER_TERM, BenchCluster, bench_cluster, run_client, run_load
 from tests.bench.load import percentile
 from tests.bench.open_pages import own_mb

@@ -25,7 +25,7 @@ from nodes.config.cluster import DEFAULT_SECURITY, SECURITY, ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import authorization
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_rows
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client
 from tests.bench.flooding_client import BURN, GARBAGE, REQUESTS, flooding

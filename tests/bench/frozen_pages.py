@@ -16,11 +16,11 @@ from nodes.chat.principals import USER
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.chat.administration import add_people
-from ops.chat.founding import place_of
-from ops.chat.links import link_of
-from ops.cluster.observe import fetch_status
-from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import until
+from ops.chat.bootstrap import place_of
+from ops.chat.sign_in_links import link_of
+from ops.cluster.status_polling import fetch_status
+from ops.lab.consistency_check import until
+from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from ops.web.command import page_url
 from tests.bench.message_pages import GROUP

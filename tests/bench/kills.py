@@ -19,11 +19,11 @@ from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.directory import prepare
-from ops.cluster.observe import observe
-from ops.cluster.running import RunningCluster, interrupt_on_signals, running_cluster
-from ops.lab.drills.trial import await_ready, rush
-from ops.lab.scratch import free_base_port, scratch_directory
-from ops.lab.verdict import drain, judge, until
+from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
+from ops.cluster.status_polling import observe
+from ops.lab.consistency_check import drain, judge, until
+from ops.lab.drills.fault_trial import await_ready, rush
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 
 SERVERS: Final = (2, 3)

@@ -18,12 +18,12 @@ from nodes.chat.principals import USER
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.chat.administration import add_people
-from ops.chat.founding import place_of
-from ops.cluster.observe import fetch_status
-from ops.lab.report.usage import processor_s
-from ops.lab.scratch import scratch_directory
+from ops.chat.bootstrap import place_of
+from ops.cluster.status_polling import fetch_status
+from ops.lab.report.resource_usage import processor_s
+from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.chat.people import ChatUserSessions
+from ops.web.chat.authentication import ChatUserSessions
 from ops.web.command import page_url
 from tests.bench.load import percentile
 from tests.bench.open_pages import own_mb

@@ -24,11 +24,11 @@ from nodes.chat.rpc_client import calling, open_sockets
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.config.file import render
 from nodes.keys.principals import Principal
-from ops.chat.founding import OPERATOR, add_person, new_config
+from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.directory import config_path, prepare
-from ops.cluster.observe import fetch_status
-from ops.cluster.running import interrupt_on_signals, running_cluster
-from ops.lab.scratch import free_base_port, scratch_directory
+from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.cluster.status_polling import fetch_status
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.registry import CreateGroup
 from tests.bench.load import percentile

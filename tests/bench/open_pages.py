@@ -24,9 +24,9 @@ import click
 from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
-from ops.cluster.observe import fetch_status
-from ops.lab.report.usage import children_of, processor_s
-from ops.lab.verdict import until
+from ops.cluster.status_polling import fetch_status
+from ops.lab.consistency_check import until
+from ops.lab.report.resource_usage import children_of, processor_s
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from ops.web.command import new_link, page_url
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client, run_load

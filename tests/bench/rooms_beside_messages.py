@@ -26,12 +26,12 @@ from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
-from ops.chat.founding import OPERATOR, add_person
+from ops.chat.bootstrap import OPERATOR, add_person
 from ops.cluster.directory import config_in_force, config_path
-from ops.cluster.observe import observe, processes_in, unreadiness
-from ops.cluster.running import interrupt_on_signals
-from ops.lab.scratch import free_base_port, scratch_directory
-from ops.lab.verdict import until
+from ops.cluster.launcher import interrupt_on_signals
+from ops.cluster.status_polling import observe, processes_in, unreadiness
+from ops.lab.consistency_check import until
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.registry import CreateGroup
 from tests.bench.bench_cluster import run_client, up

@@ -20,7 +20,7 @@ import click
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import DEFAULT_SECURITY, PATTERNS, SECURITY, SERVERS_MIN
-from ops.lab.report.usage import children_of, processor_s
+from ops.lab.report.resource_usage import children_of, processor_s
 from tests.bench.bench_cluster import PER_TERM, BenchCluster, bench_cluster, run_load
 from tests.bench.peers import Run, running_peers
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from ops.lab.outcome import CheckResult, UnsupportedHost
+from ops.lab.check_results import CheckResult, UnsupportedHost
 
 Instrument = Callable[[int, int], CheckResult]
 

@@ -27,7 +27,7 @@ from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE
 from es.log.verify import verify
 from nodes.process.parent_death import die_with_parent
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.crash.crash_model import CrashPoint, crash_points, image
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_at

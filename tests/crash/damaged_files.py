@@ -24,7 +24,7 @@ from es.errors import LogDamaged, LogError, LogMissing
 from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.crash.damage import HARMS, PAGE_BYTES
 from tests.crash.disks import scratch
 from tests.crash.history import IDENTITY, History, fault, writes_in

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ops.cluster.running import undisturbed
-from ops.lab.outcome import UnsupportedHost
+from ops.cluster.launcher import undisturbed
+from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 
 PREFIX = "aulario-prove-"

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from es.errors import LogError, LogWriteFailed
 from es.log.lmdb_log import DATA_FILE
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.injection import Injection, check_permitted, has_struck

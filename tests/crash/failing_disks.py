@@ -16,7 +16,7 @@ from collections import Counter
 from pathlib import Path
 
 from es.errors import LogWriteFailed
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.crash.disks import LoopDisk, grow, mounted, scratch, small_disk
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WriterProcess

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 
 DISK_CALLS = "fdatasync,fsync,pwrite64,writev"
 ATTACHED_WITHIN_S = 20.0

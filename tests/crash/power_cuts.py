@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.crash.disks import LoopDisk, mounted, scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WRITES_MAX, WriterProcess

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from nodes.process.parent_death import die_with_parent
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 
 SOURCE = Path(__file__).with_name("recorder.c")
 WRITER_WITHIN_S = 60.0

@@ -16,7 +16,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, FIRST_BYTES, LmdbLog
 from es.log.verify import verify
 from nodes.replication import register_file
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.crash.disks import LoopDisk, mounted

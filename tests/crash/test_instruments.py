@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from ops.lab.outcome import CheckResult
+from ops.lab.check_results import CheckResult
 from tests.crash.crash_states import crash_states
 from tests.crash.damage import HARMS
 from tests.crash.damaged_files import damaged_files

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 from tests.crash.injection import check_permitted
 from tests.waiting import WITHIN_S
 

@@ -16,7 +16,7 @@ from nodes.keys.secret_keys import load_secret
 from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import limits_within
-from ops.terminal.exits import INTEGRITY, REFUSED, USAGE
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario
 
 DOCS = Path(__file__).parents[2] / "docs"

@@ -19,13 +19,13 @@ from pathlib import Path
 from nodes.config.cluster import BOTH
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import log_directory, prepare
-from ops.cluster.running import RunningCluster, running_cluster
+from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
-from ops.lab.drills.trial import await_ready
-from ops.lab.outcome import CheckFailure, CheckResult
-from ops.lab.scratch import free_base_port
-from ops.lab.verdict import judge, until
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.consistency_check import judge, until
+from ops.lab.drills.fault_trial import await_ready
+from ops.lab.scratch_directory import free_base_port
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.crash.disks import scratch
 from tests.crash.injection import Injection, attached, check_permitted
 from tests.prove.command import command, replay, start

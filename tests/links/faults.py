@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from threading import Event, Thread
 from typing import Final
 
+from ops.lab.check_results import UnsupportedHost
 from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget, IsOver, runs
-from ops.lab.outcome import UnsupportedHost
 from tests.links.namespace_labs import PacketLab
 from tests.links.packets import Impairment
 from tests.links.wall_clock import set_clock

@@ -23,11 +23,11 @@ import click
 
 from nodes.config.cluster import PROFILES
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.running import interrupt_on_signals, undisturbed
+from ops.cluster.launcher import interrupt_on_signals, undisturbed
+from ops.lab.check_results import CheckFailure, show
+from ops.lab.drills.fault_trial import FaultScenario
 from ops.lab.drills.faults import PauseProcess
-from ops.lab.drills.trial import FaultScenario
-from ops.lab.outcome import CheckFailure, show
-from ops.terminal.exits import INTEGRITY, REFUSED
+from ops.terminal.exit_codes import INTEGRITY, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option, print_table
 from tests.links.series import Series, run_series, summed_up
 from tests.links.topologies import TOPOLOGIES

@@ -19,8 +19,8 @@ from typing import Any, Final
 from nodes.config.cluster import BOTH, NONE, NONE_EXPOSED, ClusterConfig
 from ops.cluster.directory import prepare
 from ops.cluster.supervisor import LaunchOptions
-from ops.lab.drills.labs import ENDPOINTS, DrillEnvironment, Link, host_of
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
+from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, host_of
 from tests.links import network
 from tests.links.network import HOSTS, SWITCH, control_address, data_address, inside, namespace
 from tests.links.packets import Impairment

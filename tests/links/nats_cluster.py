@@ -24,12 +24,12 @@ from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import prepare
 from ops.cluster.engine import fill_stream, program_path
-from ops.cluster.observe import label, observe
-from ops.cluster.running import RunningCluster, running_cluster
-from ops.lab.drills.trial import await_ready, longest_gap_us
-from ops.lab.outcome import CheckFailure, CheckResult
-from ops.lab.scratch import free_base_port
-from ops.lab.verdict import drain, judge, until
+from ops.cluster.launcher import RunningCluster, running_cluster
+from ops.cluster.status_polling import label, observe
+from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.consistency_check import drain, judge, until
+from ops.lab.drills.fault_trial import await_ready, longest_gap_us
+from ops.lab.scratch_directory import free_base_port
 from tests.crash.disks import scratch
 from tests.prove.command import command, replay, start
 

@@ -16,8 +16,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from ops.cluster.running import undisturbed
-from ops.lab.outcome import UnsupportedHost
+from ops.cluster.launcher import undisturbed
+from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 
 HOSTS: Final = ("a", "b", "c")

@@ -9,14 +9,14 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
-from ops.cluster.running import RunningCluster, running_cluster
+from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround
-from ops.lab.drills.labs import OpenLab
-from ops.lab.drills.loopback_lab import loopback_lab
-from ops.lab.drills.trial import ClientCounts, FaultScenario
-from ops.lab.outcome import CheckFailure, CheckResult, UnsupportedHost
-from ops.lab.scratch import scratch_directory
-from ops.terminal.exits import CommandExit
+from ops.lab.check_results import CheckFailure, CheckResult, UnsupportedHost
+from ops.lab.drills.environments import OpenLab
+from ops.lab.drills.fault_trial import ClientCounts, FaultScenario
+from ops.lab.drills.loopback_environment import loopback_lab
+from ops.lab.scratch_directory import scratch_directory
+from ops.terminal.exit_codes import CommandExit
 from tests.links.faults import ClockJump, Impair
 from tests.links.namespace_labs import bridge_lab, packet_lab
 from tests.links.trial import Trial, run_trial

@@ -16,12 +16,12 @@ import click
 
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
-from ops.cluster.running import RunningCluster, running_cluster
-from ops.lab.drills.labs import plain_lab
-from ops.lab.drills.trial import ClientCounts, under_load
-from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import drain, head_seq, judge
-from ops.terminal.exits import INTEGRITY, CommandExit
+from ops.cluster.launcher import RunningCluster, running_cluster
+from ops.lab.consistency_check import drain, head_seq, judge
+from ops.lab.drills.environments import plain_lab
+from ops.lab.drills.fault_trial import ClientCounts, under_load
+from ops.lab.scratch_directory import scratch_directory
+from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json
 
 FACULTIES: Final = 4

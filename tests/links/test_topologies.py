@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
+from ops.lab.drills.fault_trial import ExpectedBehavior
 from ops.lab.drills.faults import CutLinks, FaultTarget
-from ops.lab.drills.trial import ExpectedBehavior
 from tests.links.series import run_series
 from tests.links.topologies import TOPOLOGIES
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.supervisor import plainly
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 from tests.links.wall_clock import set_clock, with_wall_clocks
 
 HOUR_S = 3_600

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from itertools import permutations
 from typing import Final
 
+from ops.lab.drills.fault_trial import ExpectedBehavior, FaultScenario
 from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
-from ops.lab.drills.trial import ExpectedBehavior, FaultScenario
 from tests.links.faults import ClockJump, Flap, Impair, KillAtCall, NoDescriptors, Throttle
 from tests.links.packets import Impairment
 

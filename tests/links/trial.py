@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.running import RunningCluster
-from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget
-from ops.lab.drills.labs import DrillEnvironment
-from ops.lab.drills.trial import (
+from ops.cluster.launcher import RunningCluster
+from ops.lab.consistency_check import ConsistencyReport, at_rest, drain, head_seq, judge, until
+from ops.lab.drills.environments import DrillEnvironment
+from ops.lab.drills.fault_trial import (
     HEALED_WITHIN_S,
     SEEN_WITHIN_S,
     ClientCounts,
@@ -28,7 +28,7 @@ from ops.lab.drills.trial import (
     strike,
     under_load,
 )
-from ops.lab.verdict import ConsistencyReport, at_rest, drain, head_seq, judge, until
+from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget
 from tests.links.faults import ClockJump, Flap
 
 BACK_WITHIN_S: Final = 10.0

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from ops.cluster.supervisor import LaunchOptions, Surround
-from ops.lab.outcome import UnsupportedHost
+from ops.lab.check_results import UnsupportedHost
 
 SOURCE: Final = Path(__file__).with_name("wall_clock.c")
 

@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from ops.chat.founding import ensure_config
+from ops.chat.bootstrap import ensure_config
 from ops.cli import cli
 from ops.cluster.directory import prepare
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_port
-from ops.lab.scratch import free_base_port
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.lab.scratch_directory import free_base_port
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.observability.queries import BOARDS, GRAFANA
 from tests.waiting import WITHIN_S
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from urllib.request import urlopen
 
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.bench.page_reader import signed_in
 from tests.packaging.environments import Environment
 from tests.waiting import WITHIN_S

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.packaging.environments import REPOSITORY, Environment
 from tests.waiting import WITHIN_S
 

@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from nodes.process.parent_death import die_with_parent
 from ops.cluster.directory import config_in_force
-from ops.cluster.observe import fetch_status, observe, unreadiness
-from ops.lab.scratch import free_base_port
+from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import WITHIN_S, environ, wait_for
 
 HOME: Final = "/srv/aulario"

@@ -14,7 +14,7 @@ from nodes.chat.principals import ADVERTISER, CENSOR, MANAGER, USER
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets, open_sockets
 from nodes.config.file import render
 from nodes.keys.principals import Principal
-from ops.chat.founding import OPERATOR, add_person, new_config
+from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.directory import config_path
 from projections.chat.registry import CreateGroup, Join
 from tests.process.running_cluster import WITHIN_S, RunningCluster, wait_for

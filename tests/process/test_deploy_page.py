@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.directory import config_in_force
-from ops.cluster.observe import observe, unreadiness
+from ops.cluster.status_polling import observe, unreadiness
 from tests.process.reader import Reader, Shown, shown_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 

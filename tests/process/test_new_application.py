@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.process.reader import HOME, alike
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ
 
@@ -23,7 +23,7 @@ SESSIONS = re.findall(r"^```\n(\$ .*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
 ONCE_IN_SYNC = """python -c '
 from pathlib import Path
 from ops.cluster.directory import config_in_force
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import wait_for
 http = config_in_force(Path("cluster")).servers[0].http
 wait_for(lambda: (fetch_status(http) or {}).get("in_sync") == ["a", "b"], "both servers in sync")'

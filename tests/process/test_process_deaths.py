@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from ops.cluster.observe import fetch_status, unreadiness
+from ops.cluster.status_polling import fetch_status, unreadiness
 from ops.cluster.supervisor import SETTLED_AFTER_S
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal, events_of, is_written

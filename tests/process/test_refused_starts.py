@@ -17,7 +17,7 @@ from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.faculty.program_registry import FILE_NAME
 from ops.cluster.directory import config_in_force
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import RunningCluster, aulario, cluster, spawn, wait_for
 from tests.process.verdict import Journal, check
 from tests.process.wire_client import ack, sol, wire_clients

@@ -25,8 +25,8 @@ from nodes.process.parent_death import die_with_parent
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.encoding import Encoding, encode_map, parse
-from ops.cluster.observe import fetch_status
-from ops.lab.scratch import free_base_port
+from ops.cluster.status_polling import fetch_status
+from ops.lab.scratch_directory import free_base_port
 from tests.process import ledger_server
 from tests.process.ledger_server import TELLER
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ, wait_for

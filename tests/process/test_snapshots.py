@@ -21,7 +21,7 @@ from nodes.replication.snapshots.files import DIRECTORY, SnapshotFiles
 from nodes.replication.snapshots.writer_process import SnapshotJob
 from ops.cluster.applications import projections_of
 from ops.cluster.directory import config_in_force
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, spawn, wait_for

@@ -24,7 +24,7 @@ from es.replication.messages import Member, Message, Register, members, pack
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.property.decoders import DECODERS, Decoder, check
 from tests.property.test_wire_fuzz import accepted, asked, proposals, refusals, requests
 from tests.property.writing import HOSTILE, Pairs, tree, write

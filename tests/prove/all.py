@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 
 import click
 
-from ops.cluster.running import interrupt_on_signals
-from ops.terminal.exits import INTEGRITY, OK, REFUSED
+from ops.cluster.launcher import interrupt_on_signals
+from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED
 from tests.prove.command import start
 
 

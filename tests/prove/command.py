@@ -12,9 +12,9 @@ from typing import NoReturn
 
 import click
 
-from ops.cluster.running import interrupt_on_signals
-from ops.lab.outcome import CheckResult, UnsupportedHost, show
-from ops.terminal.exits import INTEGRITY, REFUSED, CommandExit, leave_with
+from ops.cluster.launcher import interrupt_on_signals
+from ops.lab.check_results import CheckResult, UnsupportedHost, show
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit, leave_with
 from ops.terminal.output import JSON, TABLE, output_option
 from ops.terminal.streams import ready_streams
 

@@ -13,9 +13,9 @@ from typing import Final
 
 import click
 
-from ops.cluster.running import interrupt_on_signals
-from ops.lab.outcome import CheckFailure, CheckResult, show
-from ops.terminal.exits import INTEGRITY
+from ops.cluster.launcher import interrupt_on_signals
+from ops.lab.check_results import CheckFailure, CheckResult, show
+from ops.terminal.exit_codes import INTEGRITY
 
 VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from ops.terminal.exits import INTEGRITY, OK, REFUSED
+from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED
 from tests.prove import all as proofs
 from tests.prove.all import Proof
 

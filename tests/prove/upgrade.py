@@ -22,15 +22,15 @@ from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import config_in_force, log_directory
-from ops.cluster.observe import label, observe, process_names, unreadiness
+from ops.cluster.launcher import process_command
 from ops.cluster.prometheus.command import is_ready, observed_url
-from ops.cluster.running import process_command
 from ops.cluster.state_digests import agreement
+from ops.cluster.status_polling import label, observe, process_names, unreadiness
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
-from ops.lab.drills.trial import longest_gap_us
-from ops.lab.outcome import CheckFailure, CheckResult, UnsupportedHost
-from ops.lab.scratch import free_base_port, scratch_directory
-from ops.lab.verdict import drain, judge
+from ops.lab.check_results import CheckFailure, CheckResult, UnsupportedHost
+from ops.lab.consistency_check import drain, judge
+from ops.lab.drills.fault_trial import longest_gap_us
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 from tests.observability.queries import ask
 from tests.process.running_cluster import metrics
 from tests.prove.command import command, replay, start

@@ -15,7 +15,7 @@ from nodes.keys import principals
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
-from ops.cluster.observe import process_names
+from ops.cluster.status_polling import process_names
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from tests.process.running_cluster import metrics, wait_for
 from tests.process.verdict import events_of

@@ -14,7 +14,7 @@ from nodes.replication.datadir import initialise
 from nodes.rooms.cluster_keys import ensure_keys
 from nodes.rooms.principals import Principal, principal
 from ops.cluster.directory import config_in_force, prepare
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import aulario
 from tests.security.secret_texts import found_in, secret_texts
 

@@ -16,12 +16,12 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from ops.cluster.directory import prepare
-from ops.cluster.observe import observe
-from ops.cluster.running import running_cluster
-from ops.lab.drills.labs import Link
-from ops.lab.drills.loopback_lab import LoopbackEnvironment
+from ops.cluster.launcher import running_cluster
+from ops.cluster.status_polling import observe
+from ops.lab.drills.environments import Link
+from ops.lab.drills.loopback_environment import LoopbackEnvironment
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import wait_for
 from tests.security.steady import result_of
 
@@ -52,7 +52,7 @@ class Wiretap:
         self.changed = threading.Event()
 
     def __call__(self, link: Link, way: Direction, said: bytes) -> bytes:
-        """See ops.lab.drills.loopback_lab.LinkTap."""
+        """See ops.lab.drills.loopback_environment.LinkTap."""
         with self._lock:
             self._heard[link, way] += said[: self._bytes_left]
             self._bytes_left -= min(len(said), self._bytes_left)

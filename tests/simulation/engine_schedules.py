@@ -8,7 +8,7 @@ from concurrent.futures import ProcessPoolExecutor
 from typing import Final
 
 from es.testing.checker import InvariantViolation
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.prove.command import command, replay, start
 from tests.simulation.engine_cluster import run, run_forgetful
 

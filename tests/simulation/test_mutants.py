@@ -16,7 +16,7 @@ from es.testing.scripted_scenario import play
 from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import open_pool
+from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedule, run_schedules
 from tests.simulation.known_schedules import FOUND_AT, REGRESSIONS
 

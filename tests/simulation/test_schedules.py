@@ -7,7 +7,7 @@ import pytest
 from es.testing.directed_schedules import DIRECTED
 from es.testing.random_schedule import COMMANDS_MIN, FAULTS_MIN
 from es.testing.scripted_scenario import play
-from ops.lab.sim.pool import open_pool
+from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import LEDGER, LOADS, SEEDS_PER_TASK, SeededSchedule, run_parallel, run_schedule, run_schedules
 from tests.simulation.known_schedules import REGRESSIONS, Regression
 

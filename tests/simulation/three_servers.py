@@ -16,7 +16,7 @@ from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad
-from ops.lab.outcome import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, CheckResult
 from tests.prove.command import command, replay, start
 
 SERVERS: Final = ("a", "b", "c")

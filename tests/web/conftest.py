@@ -11,7 +11,7 @@ from contextlib import ExitStack
 import pytest
 from playwright.sync_api import Browser, expect
 
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import WITHIN_S, cluster, wait_for
 from tests.web.site import Site, Visitor, chromium
 

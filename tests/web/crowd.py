@@ -15,7 +15,7 @@ from pathlib import Path
 
 from nodes.chat.clients import User
 from nodes.chat.rpc_client import open_sockets
-from ops.chat.founding import place_of
+from ops.chat.bootstrap import place_of
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import REPOSITORY
 

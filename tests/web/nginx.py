@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 import pytest
 
 from nodes.process.parent_death import die_with_parent
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.command import REPOSITORY
 

@@ -15,7 +15,7 @@ from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, s
 from playwright.sync_api import TimeoutError as TimedOut
 
 from ops.cluster.directory import config_in_force
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
 from ops.web.command import new_link, page_url
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 

@@ -14,9 +14,9 @@ from playwright.sync_api import BrowserContext, Page, expect
 from python_calamine import CalamineWorkbook
 
 from nodes.keys.principals import Principal
-from ops.chat.founding import place_of
-from ops.chat.links import link_of
-from ops.cluster.observe import fetch_status
+from ops.chat.bootstrap import place_of
+from ops.chat.sign_in_links import link_of
+from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.crowd import crowd
 from tests.web.site import Site, Visitor, chromium_path

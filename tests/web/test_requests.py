@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from ops.terminal.exits import OK, REFUSED
+from ops.terminal.exit_codes import OK, REFUSED
 from tests.process.running_cluster import aulario
 from tests.process.wire_client import Clients, Dealer, ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys

@@ -13,7 +13,7 @@ import pytest
 from playwright.sync_api import expect
 
 import ops
-from ops.terminal.exits import REFUSED
+from ops.terminal.exit_codes import REFUSED
 from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 

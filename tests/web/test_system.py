@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import expect
 
-from ops.cluster.observe import fetch_status
-from ops.lab.report.usage import children_of
+from ops.cluster.status_polling import fetch_status
+from ops.lab.report.resource_usage import children_of
 from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig, http_address
-from ops.cluster.observe import process_names
 from ops.cluster.prometheus.rules import RULE_FILES
 from ops.cluster.prometheus.yaml_text import Value, render
+from ops.cluster.status_polling import process_names
 
 SCRAPE_INTERVAL_S: Final = 5
 """Affects only the resolution of graphs: counters and histograms lose nothing between scrapes."""

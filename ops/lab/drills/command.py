@@ -16,12 +16,10 @@ import click
 
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import PROGRAM_PATIENCE_US, WINDOW
-from ops.cluster.running import interrupt_on_signals, running_cluster
-from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
-from ops.lab.drills.labs import DrillEnvironment, OpenLab, plain_lab
-from ops.lab.drills.loopback_lab import loopback_lab
-from ops.lab.drills.rolling_restart import rolling_restart
-from ops.lab.drills.trial import (
+from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.lab.consistency_check import ConsistencyReport, drain, head_seq, judge
+from ops.lab.drills.environments import DrillEnvironment, OpenLab, plain_lab
+from ops.lab.drills.fault_trial import (
     ClientCounts,
     ExpectedBehavior,
     FaultScenario,
@@ -33,9 +31,11 @@ from ops.lab.drills.trial import (
     strike,
     under_load,
 )
-from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import ConsistencyReport, drain, head_seq, judge
-from ops.terminal.exits import INTEGRITY, OK, UNREACHABLE, CommandExit
+from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
+from ops.lab.drills.loopback_environment import loopback_lab
+from ops.lab.drills.rolling_restart import rolling_restart
+from ops.lab.scratch_directory import scratch_directory
+from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
 

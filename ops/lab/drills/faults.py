@@ -18,8 +18,8 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Protocol, TypeAlias
 
-from ops.cluster.running import RunningCluster
-from ops.lab.drills.labs import POINTS, DrillEnvironment, Link
+from ops.cluster.launcher import RunningCluster
+from ops.lab.drills.environments import POINTS, DrillEnvironment, Link
 
 IsOver: TypeAlias = Callable[[], bool]
 """Polled while a fault is active. Returns True once the fault has run its course."""
@@ -53,7 +53,7 @@ class FaultContext:
     drawn: random.Random
 
     def points(self, role: FaultTarget) -> tuple[str, ...]:
-        """Return the network nodes (see `ops.lab.drills.labs`) that a role currently maps to."""
+        """Return the network nodes (see `ops.lab.drills.environments`) that a role currently maps to."""
         if role is FaultTarget.EVERYONE:
             return POINTS
         return (

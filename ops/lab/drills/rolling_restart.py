@@ -16,13 +16,13 @@ import click
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
-from ops.cluster.running import RunningCluster, running_cluster
+from ops.cluster.launcher import RunningCluster, running_cluster
+from ops.lab.consistency_check import ConsistencyReport, drain, head_seq, judge, until
+from ops.lab.drills.environments import DrillEnvironment, plain_lab
+from ops.lab.drills.fault_trial import ClientCounts, await_ready, longest_gap_us, rush, set_scene, under_load
 from ops.lab.drills.faults import FaultContext, FaultTarget
-from ops.lab.drills.labs import DrillEnvironment, plain_lab
-from ops.lab.drills.trial import ClientCounts, await_ready, longest_gap_us, rush, set_scene, under_load
-from ops.lab.scratch import scratch_directory
-from ops.lab.verdict import ConsistencyReport, drain, head_seq, judge, until
-from ops.terminal.exits import OK
+from ops.lab.scratch_directory import scratch_directory
+from ops.terminal.exit_codes import OK
 
 FACULTIES: Final = 2
 """One faculty uses the async pattern and one uses lbb."""

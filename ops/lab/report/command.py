@@ -12,16 +12,16 @@ from typing import Any
 import click
 
 from ops.cluster.directory import config_in_force, is_cluster
-from ops.cluster.running import interrupt_on_signals, undisturbed
+from ops.cluster.launcher import interrupt_on_signals, undisturbed
 from ops.lab.report import tables
-from ops.lab.report.facts import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_told
-from ops.lab.report.figures import figures
-from ops.lab.report.files import PAGE, write_files
-from ops.lab.report.reading import longest_log, read_requests
-from ops.lab.report.rooms import rooms_by_state
-from ops.lab.report.words import LANGUAGES, words_of
-from ops.log.child import from_child
-from ops.terminal.exits import OK, REFUSED, CommandExit
+from ops.lab.report.aggregation import figures
+from ops.lab.report.latency_reader import longest_log, read_requests
+from ops.lab.report.output_files import PAGE, write_files
+from ops.lab.report.room_counts import rooms_by_state
+from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_told
+from ops.lab.report.translations import LANGUAGES, words_of
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
 

@@ -14,11 +14,12 @@ from typing import Any, NamedTuple
 
 from nodes.config.cluster import BOTH, ClusterConfig
 from ops.cluster.directory import prepare
-from ops.cluster.observe import observe, unreadiness
-from ops.cluster.running import running_cluster
-from ops.lab.report import cases, performance
-from ops.lab.report.closed_doors import cp11
-from ops.lab.report.facts import (
+from ops.cluster.launcher import running_cluster
+from ops.cluster.status_polling import observe, unreadiness
+from ops.lab.report import acceptance_cases, workloads
+from ops.lab.report.load_driver import LoadDriver, opened_stage
+from ops.lab.report.resource_usage import UsageSampler
+from ops.lab.report.run_record import (
     CLUSTER,
     AcceptanceResult,
     ConcurrencyStep,
@@ -27,13 +28,12 @@ from ops.lab.report.facts import (
     RunRecord,
     write_run,
 )
-from ops.lab.report.stage import LoadDriver, opened_stage
 from ops.lab.report.statistics import nearest_rank
-from ops.lab.report.usage import UsageSampler
-from ops.lab.scratch import free_base_port
+from ops.lab.report.unknown_key_check import cp11
+from ops.lab.scratch_directory import free_base_port
 from projections.rooms.history.latency import DEFINITE
 
-FACULTIES = 2 * performance.FACULTIES
+FACULTIES = 2 * workloads.FACULTIES
 
 
 class RunOptions(NamedTuple):
@@ -60,7 +60,7 @@ def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
         finally:
             usage = sampler.stop()
     if plan.cases:
-        measured.cases.append(cases.cp6([server.data for server in config.servers], stage.told))
+        measured.cases.append(acceptance_cases.cp6([server.data for server in config.servers], stage.told))
         measured.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
     write_run(
         directory,
@@ -88,26 +88,26 @@ class _Measurements(NamedTuple):
 
 
 def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable[[str], None]) -> _Measurements:
-    performance.warm_up(stage)
-    columns = performance.loads(mirrored=plan.mirrored)
+    workloads.warm_up(stage)
+    columns = workloads.loads(mirrored=plan.mirrored)
     rounds = []
-    for item in performance.rounds(stage, columns, plan.repeat):
+    for item in workloads.rounds(stage, columns, plan.repeat):
         rounds.append(item)
         say(f"{item.term}: {(item.ended_us - item.began_us) / 1e6:.2f} s")
-    strike = performance.strike(stage) if plan.failover or plan.cases else None
+    strike = workloads.strike(stage) if plan.failover or plan.cases else None
     if strike is not None and strike.first_reply_ms is not None:
         say(f"server {strike.server} killed; next result after {strike.first_reply_ms:.0f} ms")
     if not plan.cases:
         return _Measurements(rounds, strike, [], [])
-    steps = list(performance.stress(stage))
+    steps = list(workloads.stress(stage))
     met = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
-    cp10 = partial(cases.cp10, directory=directory / CLUSTER)
+    cp10 = partial(acceptance_cases.cp10, directory=directory / CLUSTER)
     checks: list[Callable[[LoadDriver], AcceptanceResult]] = [
-        cases.cp1,
-        cases.cp2,
-        cases.cp3,
-        cases.cp4,
-        cases.cp5,
+        acceptance_cases.cp1,
+        acceptance_cases.cp2,
+        acceptance_cases.cp3,
+        acceptance_cases.cp4,
+        acceptance_cases.cp5,
         cp10,
         cp11,
     ]
@@ -123,7 +123,7 @@ def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
     requests = sum(answered[item.term] for item in rounds)
     filled = len({item.load for item in rounds if answered[item.term]})
     loads = len({item.load for item in rounds})
-    expected = len(rounds) * performance.FACULTIES * performance.FACULTIES
+    expected = len(rounds) * workloads.FACULTIES * workloads.FACULTIES
     return AcceptanceResult("CP7", filled == loads and requests == expected, "observed_CP7",
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 

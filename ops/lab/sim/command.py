@@ -9,15 +9,15 @@ from typing import Any, Final
 import click
 
 from es.testing.fault_profile import RATES
-from ops.cluster.running import interrupt_on_signals
+from ops.cluster.launcher import interrupt_on_signals
 from ops.lab.sim import report
 from ops.lab.sim.mutant_search import search
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import open_pool
+from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.progress import progress
 from ops.lab.sim.shrink import ShrinkResult, shrink, watch
 from ops.lab.sim.suite import LOADS, NOTHING, ScheduleFailure, SeededSchedule, run_directed, run_parallel
-from ops.terminal.exits import OK, REFUSED
+from ops.terminal.exit_codes import OK, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option
 
 SEEDS: Final = 100

@@ -16,9 +16,9 @@ from es.testing.fault_profile import CALM
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
-from ops.lab.sim.connections import VirtualConnections
 from ops.lab.sim.faculty_journal import FacultyJournal
-from ops.lab.sim.small_rooms import nothing_held
+from ops.lab.sim.small_rooms_config import nothing_held
+from ops.lab.sim.virtual_connections import VirtualConnections
 from ops.lab.sim.virtual_faculty import ASYNC, LBB, VirtualFaculty
 from ops.lab.sim.virtual_servers import VirtualServers
 from projections.rooms.commands import INVALID, UNAVAILABLE, Answer, Proposal, Reserve

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 from es.log.base import EventLog
 from es.testing.checker import InvariantViolation
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
-from ops.lab.sim.journal import ClientJournal
+from ops.lab.sim.client_journal import ClientJournal
 from projections.rooms import commands, events
 from projections.rooms.audit.checker import Transaction
 from projections.rooms.commands import Answer, Proposal, Reserve, Result

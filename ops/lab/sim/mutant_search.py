@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import ProcessPool
+from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, SuiteTotals, chunks, run_directed, run_schedules
 
 

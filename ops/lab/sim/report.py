@@ -8,8 +8,8 @@ from typing import Any
 import click
 
 from es.testing.directed_schedules import DIRECTED
-from ops.lab import outcome
-from ops.lab.outcome import CheckResult
+from ops.lab import check_results
+from ops.lab.check_results import CheckResult
 from ops.lab.sim.mutant_search import MutantResult
 from ops.lab.sim.revision import revision
 from ops.lab.sim.shrink import ShrinkResult
@@ -63,11 +63,11 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
     survivors = [result.mutant for result in found if result.survives]
     if output == JSON:
         failures = tuple(
-            outcome.CheckFailure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
+            check_results.CheckFailure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
             for name in survivors
         )
         details = {"commit": revision(), "seeds": seeds, "mutants": rows}
-        outcome.show(CheckResult("mutants", len(rows), failures, round(seconds, 1), details), output)
+        check_results.show(CheckResult("mutants", len(rows), failures, round(seconds, 1), details), output)
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
     by_seed = sum(result.seeded is not None for result in found)
@@ -82,8 +82,8 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
 def _show_json(
     runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, details: Mapping[str, Any]
 ) -> None:
-    failures = () if failure is None else (outcome.CheckFailure(str(failure), failure.replay(mutant)),)
-    outcome.show(CheckResult(NAME, runs, failures, round(seconds, 1), details), JSON)
+    failures = () if failure is None else (check_results.CheckFailure(str(failure), failure.replay(mutant)),)
+    check_results.show(CheckResult(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
 def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:

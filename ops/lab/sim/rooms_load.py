@@ -12,8 +12,8 @@ from typing import Any
 
 from es.replication.effects import Refusal
 from es.testing.cluster import SimulatedCluster
-from ops.lab.sim.journal import ClientJournal
-from ops.lab.sim.small_rooms import nothing_held
+from ops.lab.sim.client_journal import ClientJournal
+from ops.lab.sim.small_rooms_config import nothing_held
 from projections.rooms import commands
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release, Reserve, Result
 from projections.rooms.machine import NAME

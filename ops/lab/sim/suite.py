@@ -20,9 +20,9 @@ from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
 from ops.lab.sim.faculties_load import FacultiesLoad
 from ops.lab.sim.mutants import MUTANTS
-from ops.lab.sim.pool import ProcessPool
+from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
-from ops.lab.sim.small_rooms import machine, machine_with_joined_rooms
+from ops.lab.sim.small_rooms_config import machine, machine_with_joined_rooms
 from ops.lab.sim.terms_load import TermsLoad
 from projections.chat.registry import GroupRegistry
 

@@ -10,7 +10,7 @@ import click
 
 from es.name_validation import plain
 from ops.rooms.options.default_term import require_term
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, Command
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.history.store import RequestHistory

@@ -10,7 +10,7 @@ import click
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.directory import is_cluster
 from ops.log.backup_directory import ROOMS, backup_containing
-from ops.terminal.exits import USAGE, CommandExit
+from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 
 term_option = click.option("--term", type=NAME, help="The term (default: the configured one, or the log's only term).")

@@ -14,8 +14,8 @@ from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from ops.cluster.directory import FACULTIES, is_cluster
-from ops.cluster.reference import faculty_names
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.cluster.sample_faculties import faculty_names
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import columns_option, configuration, sheet_option
 from ops.terminal.output import count, print_table, printable
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room

@@ -28,7 +28,7 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.rooms.services.submit import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ask_faculty, ignored_note, lacks_hours
-from ops.terminal.exits import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import JSON, count, in_a_row, print_json, print_table, printable
 from ops.text.requests import ROW_CHANGED

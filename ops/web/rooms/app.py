@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
-from ops.web import hub
+from ops.web import live_updates
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.actions.uploads import Uploads
@@ -38,7 +38,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
     uploads: Uploads[ImportJob] = Uploads()
 
     @asynccontextmanager
-    async def running(pages: hub.LiveUpdateHub) -> AsyncIterator[None]:
+    async def running(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         await follower.start(lambda change: publish(pages, plans, change))
         proofs.start(lambda: pages.publish({"about": "proof/"}))
         yield
@@ -77,12 +77,12 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
     )
 
 
-def _freshness(follower: LogFollower) -> hub.Freshness:
+def _freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the follower's status to the staleness indicator that all pages show."""
     known = follower.freshness()
     warnings = () if known.differ_at_seq is None else ("follower.differ",)
     if known.is_live:
-        return hub.Freshness("live", warnings=warnings)
+        return live_updates.Freshness("live", warnings=warnings)
     if known.since_us is None:
-        return hub.Freshness("reading", read=known.seq / max(known.end_seq, 1), warnings=warnings)
-    return hub.Freshness("silent", known.since_us, warnings=warnings)
+        return live_updates.Freshness("reading", read=known.seq / max(known.end_seq, 1), warnings=warnings)
+    return live_updates.Freshness("silent", known.since_us, warnings=warnings)

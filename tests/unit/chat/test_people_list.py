@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from ops.chat.people_list import read_people
+from ops.chat.people_import import read_people
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from es.replication.timing import Timing
 from es.testing.cluster import SimulatedCluster, SimulatedNode
 from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import FaultyCluster
-from ops.lab.sim.small_rooms import machine
+from ops.lab.sim.small_rooms_config import machine
 
 
 class Quiet:

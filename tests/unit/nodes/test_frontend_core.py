@@ -11,7 +11,7 @@ from nodes.rooms.server.frontend_core import ProgramNameMismatch
 from nodes.rooms.server.metrics import PATTERNS, TERMS_SHOWN_MAX, ServerMetrics
 from nodes.rooms.wire.schema import SERVER_STATUSES, Res
 from nodes.transport.encoding import Encoding, parse
-from ops.lab.sim.small_rooms import HOLD_MS
+from ops.lab.sim.small_rooms_config import HOLD_MS
 from projections.rooms.commands import Answer, Proposal, Reserve
 from tests.unit.nodes.simulated_door import ACK, ENDPOINTS, SOL, SimulatedFrontend, msgpack
 

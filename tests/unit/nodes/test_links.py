@@ -22,7 +22,7 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import OPEN
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 
 REGISTER = Register("c", 1, Member("a", "a1"), (Member("a", "a1"),), 1)
 

@@ -12,7 +12,7 @@ from nodes.replication.datadir import initialise
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.cluster.directory import prepare
-from ops.terminal.exits import INTEGRITY, ending
+from ops.terminal.exit_codes import INTEGRITY, ending
 from projections.rooms.domain.limits import ID_MAX
 
 

@@ -34,7 +34,7 @@ from nodes.transport import rebind, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 
 
 class Thief:

@@ -15,7 +15,7 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import OPEN
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 
 
 def test_a_register_is_durable_before_a_restarted_witness_speaks_of_it(

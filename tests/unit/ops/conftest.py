@@ -9,7 +9,7 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.lab.scratch import free_base_port
+from ops.lab.scratch_directory import free_base_port
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario

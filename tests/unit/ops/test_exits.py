@@ -13,7 +13,7 @@ import pytest
 
 from es.errors import LogWriteFailed
 from nodes.keys.key_file import KeysError
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, leave_with
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, leave_with
 from ops.terminal.options import process_options
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S

@@ -12,7 +12,7 @@ from tests.waiting import WITHIN_S
 
 NOT_NEEDED = {
     "ops.cluster.status": {"http.client", "rich", "zmq"},
-    "ops.rooms.request": {"cryptography", "http.client", "nodes.imports", "ops.cluster.running", "rich"},
+    "ops.rooms.request": {"cryptography", "http.client", "nodes.imports", "ops.cluster.launcher", "rich"},
     "ops.rooms.room_list": {"cryptography", "nodes.imports", "projections.rooms.machine", "rich", "zmq"},
 }
 

@@ -20,7 +20,7 @@ from nodes.keys.public_keys import new_keys, public_directory, public_name, save
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import faculty, principal, server
 from ops.cli import cli
-from ops.terminal.exits import leave_with
+from ops.terminal.exit_codes import leave_with
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 

@@ -16,15 +16,15 @@ from starlette.types import ASGIApp
 
 from nodes.keys.cluster_keys import make_missing
 from nodes.keys.principals import Principal
-from ops.chat.founding import ensure_config, let_in, place_of
+from ops.chat.bootstrap import ensure_config, let_in, place_of
 from ops.cluster.applications import principals_of
 from ops.cluster.directory import config_in_force, prepare
-from ops.web.chat.announcer import RoomAnnouncer
-from ops.web.chat.conversation import SharedChatState
-from ops.web.chat.part import part
+from ops.web.authentication import UserSessions
+from ops.web.chat.app import part
 from ops.web.chat.program_rooms import ProgramRooms
-from ops.web.chat.sendings import SendDeduplicator
-from ops.web.people import UserSessions
+from ops.web.chat.room_announcer import RoomAnnouncer
+from ops.web.chat.send_deduplication import SendDeduplicator
+from ops.web.chat.websocket_session import SharedChatState
 from ops.web.rooms import app as rooms_part
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMaps

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.engine import program_path
-from ops.terminal.exits import CommandExit
+from ops.terminal.exit_codes import CommandExit
 
 
 @pytest.mark.parametrize(

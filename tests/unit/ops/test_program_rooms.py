@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from nodes.config.cluster import one_host
-from ops.chat.founding import ChatLocation
+from ops.chat.bootstrap import ChatLocation
 from ops.text.translations import texts_of
 from ops.web.chat import program_rooms as module
-from ops.web.chat.announcer import TOLD, RoomAnnouncer
 from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
+from ops.web.chat.room_announcer import TOLD, RoomAnnouncer
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMaps
 from projections.rooms.commands import Change, CloseTerm, Correct, Release

@@ -23,7 +23,7 @@ from ops.cli import cli
 from ops.cluster.directory import config_in_force
 from ops.rooms.request import _lines
 from ops.rooms.services import submit
-from ops.terminal.exits import leave_with
+from ops.terminal.exit_codes import leave_with
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S

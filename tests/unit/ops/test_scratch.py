@@ -7,11 +7,11 @@ import sys
 
 import pytest
 
-from ops.lab import scratch
-from ops.lab.outcome import UnsupportedHost
-from ops.lab.scratch import free_base_port, scratch_directory
+from ops.lab import scratch_directory as scratch_directory_module
+from ops.lab.check_results import UnsupportedHost
+from ops.lab.scratch_directory import free_base_port, scratch_directory
 
-ASKS = "from ops.lab.scratch import free_base_port; print(free_base_port(), flush=True); input()"
+ASKS = "from ops.lab.scratch_directory import free_base_port; print(free_base_port(), flush=True); input()"
 
 
 def test_ports_that_another_process_was_given_are_not_given_again(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -19,9 +19,9 @@ def test_ports_that_another_process_was_given_are_not_given_again(monkeypatch: p
     with subprocess.Popen([sys.executable, "-c", ASKS], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
         assert other.stdout is not None
         theirs, own = int(other.stdout.readline()), free_base_port()
-        monkeypatch.setattr(scratch, "BASE_PORTS_TRIED", range(theirs, theirs + 1))
+        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", range(theirs, theirs + 1))
         assert free_base_port() == theirs, "there is no other"
-        monkeypatch.setattr(scratch, "BASE_PORTS_TRIED", (theirs, own))
+        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (theirs, own))
         assert {free_base_port() for _ in range(10)} == {own}
 
 

@@ -18,10 +18,10 @@ import pytest
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
 from ops.cluster.directory import config_in_force, write_whole
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, pause_after
-from ops.lab.scratch import free_base_port
-from ops.terminal.exits import CommandExit
+from ops.lab.scratch_directory import free_base_port
+from ops.terminal.exit_codes import CommandExit
 from tests.unit.ops.command import REPOSITORY, aulario
 from tests.waiting import WITHIN_S
 

@@ -20,7 +20,7 @@ from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
 from ops.log.checkpoint_text import read_saved, to_plain
 from ops.log.receipts import read_results
-from ops.terminal.exits import CommandExit
+from ops.terminal.exit_codes import CommandExit
 
 ENCODINGS = {
     "UTF-8 with a mark": (BOM_UTF8, "utf-8"),

@@ -19,8 +19,8 @@ from typing import IO, Any
 
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare, read_processes
-from ops.cluster.observe import unreadiness
-from ops.lab.scratch import free_base_port
+from ops.cluster.status_polling import unreadiness
+from ops.lab.scratch_directory import free_base_port
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 

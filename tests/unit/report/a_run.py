@@ -7,7 +7,8 @@ from typing import Any
 from uuid import UUID
 
 from nodes.config.cluster import ClusterConfig, FacultyName, one_host
-from ops.lab.report.facts import (
+from ops.lab.report.aggregation import figures
+from ops.lab.report.run_record import (
     AcceptanceResult,
     ConcurrencyStep,
     LoadRound,
@@ -16,7 +17,6 @@ from ops.lab.report.facts import (
     ResourceUsage,
     RunRecord,
 )
-from ops.lab.report.figures import figures
 from projections.rooms.history.latency import FailoverTiming, FinalReply, RequestTimings
 
 PROGRAMS = ("Álgebra", "Física")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ops.lab.report.figures import figures
+from ops.lab.report.aggregation import figures
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.tables import OUTCOMES
 from projections.rooms.history.latency import LatencySample, LatencySource, RequestTimings

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from ops.lab.report import tables
-from ops.lab.report.page import page
-from ops.lab.report.words import LANGUAGES, words_of
+from ops.lab.report.html_page import page
+from ops.lab.report.translations import LANGUAGES, words_of
 from tests.unit.report.a_run import RUN, a_report
 
 VOID = {"meta", "circle", "line", "polyline", "br"}

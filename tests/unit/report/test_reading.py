@@ -11,10 +11,10 @@ import pytest
 
 from nodes.config.cluster import one_host
 from nodes.replication.datadir import initialise
-from ops.lab.report import performance
-from ops.lab.report.reading import longest_log
+from ops.lab.report import workloads
+from ops.lab.report.latency_reader import longest_log
 from ops.lab.report.runner import _cp7
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 
 def test_the_logs_of_other_machines_are_not_looked_for(tmp_path: Path) -> None:
@@ -31,7 +31,7 @@ def test_the_logs_of_other_machines_are_not_looked_for(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("status", "is_met"), [("ACCEPTED", True), ("DENIED", True), ("UNKNOWN", False)])
 def test_a_table_of_requests_that_nobody_answered_is_not_filled(status: str, is_met: bool) -> None:
-    programs = performance.FACULTIES * performance.FACULTIES
+    programs = workloads.FACULTIES * workloads.FACULTIES
     told = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
     stage = SimpleNamespace(told=[*told, SimpleNamespace(term="t", status=status)])
     case = _cp7(cast(Any, stage), [cast(Any, SimpleNamespace(term="t", load=(7, 2)))])

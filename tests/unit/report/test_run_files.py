@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.report.facts import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_told, write_run
-from ops.lab.report.files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_files
+from ops.lab.report.output_files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_files
+from ops.lab.report.run_record import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_told, write_run
 from projections.rooms.history.latency import COLUMNS
 from tests.unit.ops.command import aulario
 from tests.unit.report.a_run import RUN, a_report, everything_told, model

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ops.lab.report import tables
-from ops.lab.report.words import LANGUAGES, words_of
+from ops.lab.report.translations import LANGUAGES, words_of
 from tests.unit.report.a_run import a_report
 
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.report import usage
-from ops.lab.report.over_time import BINS, over_time
-from ops.lab.report.usage import UsageSampler
+from ops.lab.report import resource_usage
+from ops.lab.report.resource_usage import UsageSampler
+from ops.lab.report.usage_series import BINS, over_time
 from tests.unit.report.a_run import a_report
 
 BUSY = "print(flush=True)\nwhile True: pass"
@@ -23,7 +23,7 @@ def test_a_busy_process_and_one_that_is_gone() -> None:
             assert busy.stdout is not None
             busy.stdout.readline()
             sampler = UsageSampler(lambda: {"busy": busy.pid, "gone": 2**22 + 1, "us": os.getpid()}, every_s=0.01)
-            while not sum(sampler._series.get("busy", usage._ProcessSamples()).cpu_percent[4:]):
+            while not sum(sampler._series.get("busy", resource_usage._ProcessSamples()).cpu_percent[4:]):
                 os.sched_yield()
             sampled = {one.process: one for one in sampler.stop()}
         finally:
@@ -35,7 +35,7 @@ def test_a_busy_process_and_one_that_is_gone() -> None:
 
 
 def test_samples_are_thinned_instead_of_growing(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(usage, "SAMPLES_MAX", 8)
+    monkeypatch.setattr(resource_usage, "SAMPLES_MAX", 8)
     sampler = UsageSampler(lambda: {"us": os.getpid()}, every_s=0.001)
     while sampler._every_s < 0.004:
         os.sched_yield()

@@ -10,7 +10,7 @@ import pytest
 
 import ops.lab.report
 from nodes.config.cluster import PATTERNS
-from ops.lab.report.words import LANGUAGES, words_of
+from ops.lab.report.translations import LANGUAGES, words_of
 
 CODE = "\n".join(path.read_text(encoding="utf-8") for path in sorted(Path(ops.lab.report.__file__).parent.glob("*.py")))
 

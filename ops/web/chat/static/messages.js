@@ -2,7 +2,7 @@
 
 import { element, say } from "./elements.js";
 
-export const ANNOUNCER = "aulario"; // the bot that posts to every group; must match ops/chat/founding.py
+export const ANNOUNCER = "aulario"; // the bot that posts to every group; must match ops/chat/bootstrap.py
 const LINK = /https?:\/\/[^\s<>"]+[^\s<>".,;:!?)\]}'»”]/gu;
 
 /** Return a message's element. `name` is the current user's name; `parts` are appended below the text. */

@@ -3,9 +3,9 @@
 import { leadsAway } from "/static/session.js";
 import { say } from "./elements.js";
 
-const OVER = 4001; // must match ops/web/chat/conversation.py
+const OVER = 4001; // must match ops/web/chat/websocket_session.py
 const LOAD_ANEW = 4000; // must match ops/web/sessions.py
-const TRY_LATER = 1013; // must match ops/web/chat/part.py
+const TRY_LATER = 1013; // must match ops/web/chat/app.py
 const LOST = 1006;
 const AGAIN_MS = 1000;
 const LOOK_MS = 1500;

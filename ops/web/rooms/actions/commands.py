@@ -16,7 +16,7 @@ from nodes.rooms.wire.schema import CorrectRequest, ProgramRequest, RegistrarAns
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.rooms.services.submit import ask_faculty
-from ops.web.people import SignedInUser
+from ops.web.authentication import SignedInUser
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve

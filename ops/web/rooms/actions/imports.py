@@ -12,11 +12,11 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
-from ops.log.child import SubprocessIterator, SubprocessKilled
 from ops.log.reader import furthest, logs_here, place_of, read_committed
+from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.bulk_submit import BulkSubmission, rehearsed
-from ops.terminal.exits import CommandExit
-from ops.web.people import SignedInUser
+from ops.terminal.exit_codes import CommandExit
+from ops.web.authentication import SignedInUser
 from projections.rooms.planning.preview import ImportedRequest, PreviewRow
 
 

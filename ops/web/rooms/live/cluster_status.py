@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.observe import label, observe, processes_in
+from ops.cluster.status_polling import label, observe, processes_in
 
 EVERY_S: Final = 1.0
 
@@ -36,7 +36,7 @@ class ClusterStatusCache:
 class ClusterStatus(NamedTuple):
     """The status of the cluster's processes.
 
-    `answers` is the result of `ops.cluster.observe`. `seen_us` maps each process label to the time of its last
+    `answers` is the result of `ops.cluster.status_polling`. `seen_us` maps each process label to the time of its last
     response.
     """
 

@@ -17,9 +17,9 @@ from es.log.snapshot import SnapshotUnusable, restore
 from es.machine import UnknownEvent
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.log.child import SubprocessIterator, SubprocessKilled
-from ops.log.news import LogUpdate, news_of
-from ops.terminal.exits import CommandExit
+from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
+from ops.log.update_stream import LogUpdate, news_of
+from ops.terminal.exit_codes import CommandExit
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogQuery
 from projections.rooms.queries.requests import RequestQuery

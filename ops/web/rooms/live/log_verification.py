@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 import ops
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import ClusterConfig, ServerConfig
-from ops.terminal.exits import INTEGRITY, OK
+from ops.terminal.exit_codes import INTEGRITY, OK
 
 AGAIN_AFTER_S: Final = 600.0
 """A result older than this is refreshed when a page shows it."""

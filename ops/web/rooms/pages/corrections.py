@@ -19,8 +19,8 @@ from es.name_validation import composed, name_fault
 from nodes.rooms.wire.schema import CorrectRequest, Res, TermChangeReply
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
+from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.people import UserSessions
 from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN, SWAP, CommandSender, operator_of
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower

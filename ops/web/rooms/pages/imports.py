@@ -31,14 +31,14 @@ from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, former_of, give_back, rooms_now
-from ops.terminal.exits import CommandExit
+from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.requests import HOURS_CHANGED, ROW_CHANGED, asked_in_words
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words, unbroken
 from ops.text.translations import Translations
+from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
-from ops.web.people import SignedInUser, UserSessions
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.imports import ImportJob, own_faculties, trials_of
 from ops.web.rooms.actions.uploads import Uploads

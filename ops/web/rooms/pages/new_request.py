@@ -21,8 +21,8 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.services.submit import lacks_hours
 from ops.text.times import hours_in_words
+from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.people import UserSessions
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.pages import requests

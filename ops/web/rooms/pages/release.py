@@ -17,8 +17,8 @@ from nodes.rooms import principals
 from nodes.rooms.clients.operator_client import RegistrarRequest
 from nodes.rooms.wire.schema import CorrectRequest, ReleaseRequest, Res, TermChangeReply
 from ops.text.times import hours_in_words
+from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.people import UserSessions
 from ops.web.rooms.actions.commands import CommandSender, speaker_for
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower

@@ -11,7 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.cluster.observe import in_sync, label
+from ops.cluster.status_polling import in_sync, label
 from ops.text.translations import Translations, moment
 from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.rooms.live.follower import LogFollower

@@ -20,8 +20,8 @@ from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
 from ops.text.room_ranges import TO
+from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.people import UserSessions
 from ops.web.rooms.actions.commands import CommandSender, operator_of
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower

@@ -13,8 +13,8 @@ from es.name_validation import composed, plain
 from nodes.chat.principals import MANAGER
 from nodes.chat.rpc_client import RequestFailed, Said, calling
 from nodes.keys.principals import is_person_name
-from ops.chat.founding import OPERATOR, ChatLocation
-from ops.terminal.exits import REFUSED, UNREACHABLE, CommandExit
+from ops.chat.bootstrap import OPERATOR, ChatLocation
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 
 WITHIN_S: Final = 10.0
 

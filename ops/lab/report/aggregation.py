@@ -8,7 +8,7 @@ from dataclasses import asdict
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.lab.report.facts import LoadSpec, RunRecord
+from ops.lab.report.run_record import LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE

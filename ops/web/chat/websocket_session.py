@@ -23,13 +23,13 @@ from nodes.chat.principals import ADVERTISER, CENSOR, USER
 from nodes.chat.rpc_client import RequestFailed, Sockets
 from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
-from ops.chat.founding import ANNOUNCER, NOTICES, ChatLocation
-from ops.chat.notes import notes_of, take_note
+from ops.chat.bootstrap import ANNOUNCER, NOTICES, ChatLocation
+from ops.chat.censor_notes import notes_of, take_note
 from ops.text.translations import Translations, clock, moment
-from ops.web.chat.announcer import RoomAnnouncer
+from ops.web.chat.message_history import StoredMessages
 from ops.web.chat.program_rooms import ProgramRooms, ProgramSchedule
-from ops.web.chat.sendings import SendDeduplicator
-from ops.web.chat.stored import StoredMessages
+from ops.web.chat.room_announcer import RoomAnnouncer
+from ops.web.chat.send_deduplication import SendDeduplicator
 
 WAITING_MAX: Final = 1_000
 """Maximum number of frames queued for a slow browser. Beyond it, the page must reconnect."""

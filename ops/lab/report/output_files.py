@@ -11,8 +11,8 @@ from typing import Any, Final
 from es.durability import naming
 from ops.cluster.directory import write_whole
 from ops.lab.report import tables
-from ops.lab.report.page import page
-from ops.lab.report.words import words_of
+from ops.lab.report.html_page import page
+from ops.lab.report.translations import words_of
 from ops.terminal.output import write_csv
 from projections.rooms.history.latency import COLUMNS, RequestTimings
 

@@ -9,8 +9,8 @@ from typing import Final
 from nodes.config.cluster import http_address
 from nodes.rooms.clients.unauthenticated import knock
 from nodes.transport.rejection_log import UNKNOWN_KEY
-from ops.lab.report.facts import AcceptanceResult
-from ops.lab.report.stage import LoadDriver
+from ops.lab.report.load_driver import LoadDriver
+from ops.lab.report.run_record import AcceptanceResult
 
 METRICS_TIMEOUT_S: Final = 2.0
 COUNTED_WITHIN_S: Final = 5.0

@@ -12,11 +12,11 @@ from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
 from nodes.keys.cluster_keys import make_missing, not_let_in
-from ops.chat.founding import GUESTS, ChatLocation, ensure_config, found, groups_of
-from ops.chat.links import link_of
+from ops.chat.bootstrap import GUESTS, ChatLocation, ensure_config, found, groups_of
+from ops.chat.sign_in_links import link_of
 from ops.cluster.applications import principals_of
 from ops.cluster.directory import config_path
-from ops.cluster.running import RunningCluster
+from ops.cluster.launcher import RunningCluster
 
 
 def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:

@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from ops.terminal.exits import REFUSED, CommandExit
+from ops.terminal.exit_codes import REFUSED, CommandExit
 
 yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 

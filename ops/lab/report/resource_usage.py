@@ -10,7 +10,7 @@ from threading import Event, Thread
 from typing import Final
 
 from nodes.process.loop import read_clock
-from ops.lab.report.facts import ResourceUsage
+from ops.lab.report.run_record import ResourceUsage
 
 EVERY_S: Final = 0.1
 SAMPLES_MAX: Final = 600

@@ -15,7 +15,6 @@ from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ConfigError
 from ops.cluster.directory import config_in_force
-from ops.log.child import from_child
 from ops.log.log_point import LogPoint
 from ops.log.reader import (
     LOG_DIRECTORY,
@@ -28,6 +27,7 @@ from ops.log.reader import (
     read_committed,
     standalone_log,
 )
+from ops.log.subprocess_reader import from_child
 from ops.terminal.options import ClusterOptions, Command, cluster_options
 from ops.terminal.output import time_text
 from ops.terminal.time_zone import zone_name

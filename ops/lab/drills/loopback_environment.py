@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.lab.drills.labs import ENDPOINTS, DrillEnvironment, Link, PlainEnvironment, host_of, on_this_host
+from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, PlainEnvironment, host_of, on_this_host
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
 LinkTap: TypeAlias = Callable[[Link, Direction, bytes], bytes]

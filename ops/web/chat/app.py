@@ -17,13 +17,13 @@ from starlette.websockets import WebSocket
 from nodes.chat.rpc_client import Sockets, open_sockets
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
-from ops.web import hub, sessions
-from ops.web.chat import people_page
-from ops.web.chat.conversation import SharedChatState, WebSocketSession
+from ops.web import live_updates, sessions
+from ops.web.chat import landing_page
+from ops.web.chat.authentication import SESSION_S, ChatUserSessions
+from ops.web.chat.landing_page import page_path
+from ops.web.chat.message_history import StoredMessages
 from ops.web.chat.open_pages import OpenPages
-from ops.web.chat.people import SESSION_S, ChatUserSessions
-from ops.web.chat.people_page import page_path
-from ops.web.chat.stored import StoredMessages
+from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import form_of
 from ops.web.server import NavigationEntry, WebApp, page, texts_in
 from ops.web.sessions import person_of
@@ -85,7 +85,7 @@ def part(shared: SharedChatState) -> WebApp:
             open_pages.close(who)
 
     @asynccontextmanager
-    async def running(_pages: hub.LiveUpdateHub) -> AsyncIterator[None]:
+    async def running(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, stored
         with open_sockets() as sockets:
             stored = StoredMessages(shared.place.config, sockets)
@@ -98,13 +98,13 @@ def part(shared: SharedChatState) -> WebApp:
         name=CHAT,
         folder=Path(__file__).parent,
         routes=[
-            *people_page.routes(people),
+            *landing_page.routes(people),
             Route(PATH + "{name}/", show),
             Route(PATH + "{name}/", sign_in, methods=["POST"]),
             Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
             WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
-        navigation=[NavigationEntry(people_page.PATH, "chat.people.title")],
+        navigation=[NavigationEntry(landing_page.PATH, "chat.people.title")],
         running=running,
         own_people=PATH,
     )

@@ -11,7 +11,7 @@ from nodes.chat.quorum_client import QuorumClient
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
-from ops.chat.founding import OPERATOR
+from ops.chat.bootstrap import OPERATOR
 
 LATEST_MAX: Final = 200
 """Maximum number of past messages shown per group."""

@@ -14,7 +14,7 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
 from nodes.keys.principals import Principal
-from ops.web.chat.people import ChatUserSessions
+from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.views.downloads import file_of

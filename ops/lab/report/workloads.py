@@ -9,8 +9,8 @@ from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.lab.report.facts import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
-from ops.lab.report.stage import LoadDriver
+from ops.lab.report.load_driver import LoadDriver
+from ops.lab.report.run_record import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
 from projections.rooms.history.latency import FinalReply
 
 FACULTIES: Final = 5

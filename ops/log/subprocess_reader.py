@@ -21,7 +21,7 @@ from es.errors import LogDamaged
 from es.log.lmdb_log import DATA_FILE
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import only_while_waiting
-from ops.terminal.exits import INTERRUPTED
+from ops.terminal.exit_codes import INTERRUPTED
 
 DEADLY_DAMAGE: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
 TOLD_TO_END: Final = (signal.SIGINT, signal.SIGTERM)

@@ -20,15 +20,15 @@ from nodes.chat.clients import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
-from ops.chat.founding import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
+from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole
 from ops.text.requests import reason_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_rooms import rooms_named
-from ops.web.codes import web_directory
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.sign_in_codes import web_directory
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.queries.event_log import LogEvent
 

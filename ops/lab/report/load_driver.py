@@ -15,9 +15,9 @@ from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
-from ops.cluster.observe import observe, unreadiness
-from ops.cluster.running import RunningCluster
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.cluster.launcher import RunningCluster
+from ops.cluster.status_polling import observe, unreadiness
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from projections.rooms.history.latency import FinalReply
 
 HEALED_WITHIN_S: Final = 30.0

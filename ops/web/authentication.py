@@ -32,7 +32,7 @@ from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, 
 from nodes.keys.secret_keys import load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.web.codes import link_command, take, web_directory
+from ops.web.sign_in_codes import link_command, take, web_directory
 
 _KEY: Final = "session_key"
 _NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from ops.lab.report import tables
 from ops.lab.report.charts import AxisMarker, Series, bars, dots, lines
-from ops.lab.report.over_time import FACULTIES, over_time
 from ops.lab.report.tables import ReportTable, Words, load_name
+from ops.lab.report.usage_series import FACULTIES, over_time
 
 Plain = Mapping[str, Any]
 

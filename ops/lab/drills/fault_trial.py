@@ -13,11 +13,11 @@ from typing import Any, Final
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.observe import observe, unreadiness
-from ops.cluster.running import RunningCluster
+from ops.cluster.launcher import RunningCluster
+from ops.cluster.status_polling import observe, unreadiness
+from ops.lab.consistency_check import epoch_of, until
+from ops.lab.drills.environments import DrillEnvironment
 from ops.lab.drills.faults import DrillFault, FaultContext, FaultTarget
-from ops.lab.drills.labs import DrillEnvironment
-from ops.lab.verdict import epoch_of, until
 
 FIRST_RESULTS_WITHIN_S: Final = 20.0
 SEEN_WITHIN_S: Final = 45.0

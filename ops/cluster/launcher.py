@@ -20,9 +20,9 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_
 from nodes.rooms.clients.interrupts import undisturbed as undisturbed
 from ops.cluster.applications import import_processes, processes_of
 from ops.cluster.directory import is_on_trial, log_directory, run_directory, write_processes, write_whole
-from ops.cluster.observe import fetch_status, label, not_ours, observe, process_names, unreadiness
+from ops.cluster.status_polling import fetch_status, label, not_ours, observe, process_names, unreadiness
 from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
-from ops.terminal.exits import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 
 FACULTIES = "faculties"
 """The name of the single process that serves all faculties in shared mode."""

@@ -16,9 +16,9 @@ from typing import Final
 import click
 
 from nodes.config.cluster import BASE_PORTS, HOST
-from ops.cluster.running import undisturbed
-from ops.lab.outcome import UnsupportedHost
-from ops.terminal.exits import UNREACHABLE, CommandExit
+from ops.cluster.launcher import undisturbed
+from ops.lab.check_results import UnsupportedHost
+from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
 """The candidate base ports, all below the kernel's ephemeral port range."""

@@ -12,7 +12,7 @@ from es.replication import events as kernel
 from es.testing.checker import stale
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.observe import observe
+from ops.cluster.status_polling import observe
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import committed, opened
 

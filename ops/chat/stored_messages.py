@@ -12,9 +12,9 @@ from nodes.chat.message_database import MessageRecord
 from nodes.chat.quorum_client import QuorumClient
 from nodes.chat.rpc_client import calling
 from ops.chat.administration import group_named
-from ops.chat.asking import run
-from ops.chat.conversation import short_number
-from ops.chat.founding import OPERATOR, place_of
+from ops.chat.bootstrap import OPERATOR, place_of
+from ops.chat.command_helpers import run
+from ops.chat.terminal_clients import short_number
 from ops.terminal.options import directory_option
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, print_timed_table, time_text
 

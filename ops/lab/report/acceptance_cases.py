@@ -19,11 +19,11 @@ from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render
 from nodes.rooms.clients.concurrent_requests import PendingRequest
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.cluster.observe import fetch_status
+from ops.cluster.status_polling import fetch_status
+from ops.lab.consistency_check import at_rest
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
-from ops.lab.report.facts import AcceptanceResult
-from ops.lab.report.stage import LoadDriver
-from ops.lab.verdict import at_rest
+from ops.lab.report.load_driver import LoadDriver
+from ops.lab.report.run_record import AcceptanceResult
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import committed, opened
 from projections.rooms.commands import ACCEPTED, DENIED

@@ -6,10 +6,10 @@ from urllib.parse import quote
 
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import load_secret
-from ops.chat.founding import ChatLocation
+from ops.chat.bootstrap import ChatLocation
 from ops.cluster.directory import config_in_force
-from ops.web.codes import new_code
 from ops.web.command import page_url
+from ops.web.sign_in_codes import new_code
 
 
 def link_of(place: ChatLocation, person: Principal) -> str:

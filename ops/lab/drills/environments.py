@@ -18,8 +18,8 @@ from typing import Final, Protocol, TypeAlias
 from nodes.config.cluster import BASE_PORTS, BOTH, HOST, ClusterConfig
 from ops.cluster.directory import prepare
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.lab.outcome import UnsupportedHost
-from ops.lab.scratch import free_base_port
+from ops.lab.check_results import UnsupportedHost
+from ops.lab.scratch_directory import free_base_port
 
 Link: TypeAlias = tuple[str, str]
 

@@ -14,9 +14,9 @@ import click
 from nodes.chat.clients import Advertiser, Censor, ChatEvent, DeliveryUnknown, NumberedMessage, User
 from nodes.chat.rpc_client import RequestFailed, open_sockets
 from nodes.chat.wire import EPOCH_NUMBERS
-from ops.chat.asking import named, person_argument, run
-from ops.chat.founding import place_of
-from ops.chat.notes import take_note
+from ops.chat.bootstrap import place_of
+from ops.chat.censor_notes import take_note
+from ops.chat.command_helpers import named, person_argument, run
 from ops.terminal.options import directory_option
 from ops.terminal.output import count, printable
 from ops.terminal.time_zone import local
