@@ -20,7 +20,7 @@ from nodes.process.loop import drain
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import UNREAD_MAX
-from tests.unit.nodes.zmtp import connect, frame, ping, reset
+from tests.unit.transport.zmtp import connect, frame, ping, reset
 from tests.waiting import WITHIN_S
 
 

@@ -19,7 +19,7 @@ from ops.web.command import new_link
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
-from tests.unit.ops.test_log_verification import keep, own_history, signed, store
+from tests.unit.ops.log.test_verify import keep, own_history, signed, store
 from tests.unit.rooms.driver import Driver, replays
 from tests.web.site import Site, Visitor, pages_of
 

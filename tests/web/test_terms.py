@@ -11,7 +11,7 @@ from python_calamine import CalamineWorkbook
 
 from nodes.imports.rooms import read_rooms
 from tests.process.running_cluster import wait_for
-from tests.unit.lists.files import workbook
+from tests.unit.imports.files import workbook
 from tests.web.site import Site, Visitor
 
 ROOMS = "Salas 2026\n\nEdificio;Aula;Tipo;Puestos\nNorte;101;Salón;40\nNorte;102;Salón;60\nSur;201;Laboratorio;24\n"

@@ -1,0 +1,109 @@
+"""Lists of wishes: one row is one request."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
+
+import pytest
+
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import RequestImport, read_wishes
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.planning.preview import ImportedRequest
+from tests.unit.imports.files import workbook
+
+FACULTIES = {1: "Ingeniería", 2: "Artes"}
+HEADER = "Facultad;Código;Asignatura;Nº de aulas;Laboratorios;Estudiantes;Requiere;Prefiere"
+
+
+def read(text: str, term: str = "2026-1", **options: Any) -> RequestImport:
+    return read_wishes(text.encode(), term, FACULTIES, **options)
+
+
+def asked(wish: ImportedRequest) -> tuple[object, ...]:
+    return wish[2:]
+
+
+def test_a_row_is_a_request() -> None:
+    found = read(f"{HEADER}\ningenieria;CIT1;Física;2;1;45;accesible, Mac;Bloque A\n2;;Piano;;;;;\n")
+    assert [asked(wish) for wish in found.wishes] == [
+        (1, "CIT1 Física", 2, 1, Requirements(45, ("accesible", "Mac"), ("Bloque A",))), (2, "Piano", 1, 0, None),
+    ]  # fmt: skip
+    assert (found.notes, found.problems) == ([], [])
+
+
+def test_who_asks_for_labs_alone_gets_no_classroom() -> None:
+    assert asked(read("Programa;Labs\nFísica;2\n", faculty_id=1).wishes[0]) == (1, "Física", 0, 2, None)
+
+
+def test_headers_of_other_languages_are_known_or_passed_over() -> None:
+    for header in ("Filière;Nombre de salles;Effectif", "Corso di studi;Numero di aule;Studenti"):
+        assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).wishes[0]) == (1, "Física", 2, 0, Requirements(45))
+    rows = "Bölüm;Fakülte;Öğrenci\nFizik;Artes;30\nKimya;Artes;45\n"
+    with pytest.raises(InvalidImportFile) as invalid:
+        read(rows)
+    assert invalid.value.columns == "program,faculty,seats"
+    for columns in ("program,faculty,seats", "program,faculty", "program"):
+        found = read(rows, columns=columns, faculty_id=1)
+        assert [wish.program for wish in found.wishes] == ["Fizik", "Kimya"]
+
+
+def test_columns_can_be_named() -> None:
+    sections = "ID SECCION,CODIGO SECCION,SECCION,ID CURSO,DEMANDA\n1,CIT1000_CA01,1,1,45\n"
+    with pytest.raises(InvalidImportFile, match="no column for programs: found ID SECCION, CODIGO SECCION"):
+        read(sections, faculty_id=1)
+    found = read(sections, faculty_id=1, columns="-,program,mac,-,seats")
+    assert asked(found.wishes[0]) == (1, "CIT1000_CA01", 1, 0, Requirements(45, ("mac",)))
+
+
+def test_problems_are_named_with_their_line() -> None:
+    rows = "Letras;Física;1\n1;Física;dos\n1;Física;0\n1;;1\n1;Física;1001\n"
+    found = read(f"Facultad;Programa;Aulas\n{rows}")
+    assert [str(problem) for problem in found.problems] == [
+        "line 2: no faculty named 'Letras'; known faculties: Ingeniería, Artes",
+        "line 3: classrooms must be a number from 0 to 1000, not 'dos'",
+        "line 6: classrooms must be a number from 0 to 1000, not '1001'",
+    ]
+    assert [(note.code, note.lines) for note in found.notes] == [("no_rooms", (4,)), ("no_program", (5,))]
+    with pytest.raises(InvalidImportFile, match="no column for faculties"):
+        read("Programa;Aulas\nFísica;1\n")
+
+
+def test_a_sheet_may_be_a_faculty() -> None:
+    header = ["Programa", "Aulas"]
+    file = workbook([header, ["Física", 2]], [header, ["Piano", 1]], names="Ingeniería,Artes")
+    found = read_wishes(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"])
+    assert [asked(wish) for wish in found.wishes] == [(1, "Física", 2, 0, None), (2, "Piano", 1, 0, None)]
+    found = read_wishes(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2)
+    assert [wish.faculty_id for wish in found.wishes] == [2, 2]
+
+
+def test_a_code_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
+    def date(book: Any, sheet: Any) -> None:
+        sheet.write_datetime(1, 0, datetime(2026, 3, 10), book.add_format({"num_format": "mmm-yy"}))  # noqa: DTZ001
+
+    file = workbook([["Código", "Asignatura"], ["", "Física"], ["CIT1", "Química"]], change=date)
+    found = read_wishes(file, "2026-1", FACULTIES, faculty_id=1)
+    assert [str(problem).partition(":")[::2] for problem in found.problems] == [
+        ("line 2", " code is a date, 2026-03-10: format the column as text, and type it again")
+    ]
+    assert [wish.program for wish in found.wishes] == ["CIT1 Química"]
+
+
+def test_a_file_that_is_read_again_asks_for_the_same() -> None:
+    def ids(text: str, term: str = "2026-1") -> list[str]:
+        return [wish.transaction_id for wish in read(f"Facultad;Programa;Aulas\n{text}", term).wishes]
+
+    first = ids("1;Física;2\n1;Física;2\n2;Piano;1\n")
+    assert len(set(first)) == 3
+    assert ids("2;Piano;1,0\n\nArtes;Canto;1\n1;Física;2\n1;Física;2\n")[::-1][:2] == first[1::-1]
+    assert set(ids("1;Física;3\n1;Física;2\n2;Piano;1\n")) & set(first) == {first[0], first[2]}
+    assert not set(ids("1;Física;2\n", "2026-2")) & set(first)
+
+
+def test_a_list_that_an_earlier_release_sent_has_the_same_ids() -> None:
+    found = read("Programa,Salones,Puestos,Necesita\nFísica,2,45,mac\nPiano,1,,\n", faculty_id=1)
+    assert [wish.transaction_id for wish in found.wishes] == [
+        "54bdedc2-4545-5262-9e92-e33872bb41f1", "9f8add23-45b2-5921-9083-21bcdd5eebd1",
+    ]  # fmt: skip

@@ -1,0 +1,446 @@
+"""Lists of rooms as universities have them."""
+
+from __future__ import annotations
+
+import csv
+from datetime import datetime, time
+from io import StringIO
+from itertools import product
+from typing import Any
+
+import pytest
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from es.name_validation import composed, is_name
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.rooms import RoomImport, read_rooms
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
+from projections.rooms.domain.name_matching import spelling
+from tests.unit.imports.files import open_document, workbook
+
+ROWS = [
+    ["Código", "Tipo", "Edificio", "Capacidad"],
+    ["01402", "Aula", "Diseño", "45"],
+    ["01404", "Laboratorio", "Diseño", "24"],
+]
+ROOMS = [Room("01402", "classroom", "Diseño", 45), Room("01404", "lab", "Diseño", 24)]
+
+
+def text(rows: list[list[str]], separator: str = ",") -> str:
+    return "".join(f"{separator.join(row)}\r\n" for row in rows)
+
+
+def read(rows: str, **options: Any) -> RoomImport:
+    return read_rooms(rows.encode(), **options)
+
+
+def codes(found: RoomImport) -> tuple[list[str], list[str]]:
+    return [one.code for one in found.notes], [one.code for one in found.problems]
+
+
+@pytest.mark.parametrize(
+    ("separator", "encoding"), [*product([",", ";", "\t"], ["utf-8", "utf-8-sig", "utf-16", "cp1252"])]
+)
+def test_separator_and_encoding_are_recognised(separator: str, encoding: str) -> None:
+    found = read_rooms(text(ROWS, separator).encode(encoding))
+    assert found.rooms == ROOMS
+    assert ("encoding" in codes(found)[0]) == (encoding == "cp1252")
+
+
+@pytest.mark.parametrize(
+    ("names", "code_page"),
+    [
+        ("Łódź 1", "cp1250"), ("Poznań", "cp1250"), ("Učebna č. 3", "cp1250"), ("Clădire Braşov", "cp1250"),
+        ("Előadó 2", "cp1250"), ("Güneş Derslik,İnşaat,Fırat Amfisi", "cp1254"), ("Vilniaus rūmai,Šiaurė", "cp1257"),
+        ("Αίθουσα 1", "cp1253"), ("Аудитория 5", "cp1251"), ("教室101", "gb18030"), ("講義室", "cp932"),
+    ],
+)  # fmt: skip
+def test_a_code_page_that_is_not_western_is_a_problem(names: str, code_page: str) -> None:
+    rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
+    message = r"^line 2: the encoding is neither UTF-8 nor .*: save the file as XLSX or as CSV UTF-8"
+    with pytest.raises(InvalidImportFile, match=message):
+        read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode(code_page))
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        "Salón Ñuñoa", "DISEÑO", "Nº 5,1ª planta,Aula Mª José", "Prédio São João,Câmara,Informação,Irmã Dulce,Três",
+        "Hörsaal Süd,Große Aula", "Amphithéâtre,Bibliothèque,Rez-de-chaussée", "Aula Libertà,Città", "Muñoz – «B»",
+        "Rød sal,Læsesal,Grøn sal,Møderum", "Física,Química", "Edifici Jaume I – Col·legi,Pràctiques",
+    ],
+)  # fmt: skip
+def test_western_names_are_read_from_windows_1252(names: str) -> None:
+    rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
+    found = read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode("cp1252"))
+    assert [room.id for room in found.rooms] == names.split(",")
+
+
+@pytest.mark.parametrize(
+    "header",
+    ["Code,Room type,Building,Max. capacity", "nome,categoria,bloco,lugares", "ID, kind, BUILDING, seats",
+     "Raumnummer,Raumtyp,Gebäude,Anzahl Plätze", "roomName,room_type,buildingName,CAP_S",
+     "Salle,Catégorie,Bâtiment,Nombre de places", "Aula,Tipologia,Edificio,N. posti",
+     "Espai,Tipus,Edifici,Núm. de places"],
+)  # fmt: skip
+def test_headers_of_seven_languages_are_known(header: str) -> None:
+    assert read(f"{header}\n{text(ROWS[1:])}").rooms == ROOMS
+
+
+@pytest.mark.parametrize(
+    ("header", "rooms", "columns", "names"),
+    [
+        ("Lista sal,,\nBudynek,Sala wykładowa,Miejsca", "Główny,A1,30\nGłówny,A2,40", "building,room,seats", "A1 A2"),
+        ("Derslik,Kapasite,Tür", "Z-12,40,Teorik\nZ-13,24,Laboratuvar", "room,seats,type", "Z-12 Z-13"),
+        ("Αίθουσα,Κτίριο", "Α1,Κεντρικό\nΑ2,Κεντρικό", "room,building", "Α1 Α2"),
+        ("楼,教室,容量", "一号楼,101,40\n一号楼,102,30", "building,room,seats", "101 102"),
+        ("Lokaal,Zitplaatsen", "Aula,300\nB1.02,60", "room,seats", "Aula B1.02"),
+        ("Auditorija,Pastatas,Vietos", "Didžioji,Centras,200\nMažoji,Naujas,5", "room,-,seats", "Didžioji Mažoji"),
+    ],
+    ids=["Polish", "Turkish", "Greek", "Chinese", "Dutch", "Lithuanian"],
+)  # fmt: skip
+def test_an_unknown_header_is_no_room(header: str, rooms: str, columns: str, names: str) -> None:
+    with pytest.raises(InvalidImportFile, match="is not a recognized header") as invalid:
+        read(f"{header}\n{rooms}\n")
+    assert invalid.value.columns == columns
+    found = read(f"{header}\n{rooms}\n", columns=columns)
+    assert " ".join(room.id for room in found.rooms) == names
+    assert found.problems == []
+    assert found.columns[0].title == header.splitlines()[-1].split(",")[0]
+    assert [note.lines for note in found.notes if note.code == "titles"] == [(header.count("\n") + 1,)]
+
+
+def test_columns_are_proposed_for_a_list_without_a_header() -> None:
+    with pytest.raises(InvalidImportFile) as invalid:
+        read("A,01402,Cocina,14,1\nA,01403,Sala de cómputo,N/A,1\nA,01404,Cocina,24,1\nB,01405,Cocina,24,1\n")
+    assert invalid.value.columns == "building,room,type,seats,-"
+
+
+@pytest.mark.parametrize("first", ["Auditorio,Norte,", "Auditorio,Sur,120", "A101,Sur,viele", "101,Sur,"])
+def test_a_first_row_that_may_be_data_is_kept(first: str) -> None:
+    found = read(f"{first}\n102,Norte,40\n103,Norte,40\n", columns="room,building,seats")
+    assert len(found.rooms) + len(found.problems) == 3
+
+
+def test_titles_empty_rows_and_totals_are_passed_over() -> None:
+    empty = [""] * 4
+    rows = [["Aulas del campus norte 2026-1", "", "", ""], empty, *ROWS, empty, ["Total", "", "", "69"]]
+    found = read(text(rows))
+    assert found.rooms == ROOMS
+    assert [str(note) for note in found.notes if note.code == "no_name"] == ["line 7: skipped: no room name"]
+
+
+def test_a_sheet_gives_what_people_see_in_it() -> None:
+    def merge(_: Any, sheet: Any) -> None:
+        sheet.merge_range(1, 5, 3, 6, "")
+        sheet.merge_range(1, 2, 2, 2, "Bloque A")
+
+    rows = [["Salón", "Cupo", "Edificio"], [105.0, 40, ""], ["0106", 40.0, ""], ["A", "", "Bloque B"]]
+    assert [(room.id, room.building, room.seats) for room in read_rooms(workbook(rows, change=merge)).rooms] == [
+        ("105", "Bloque A", 40), ("0106", "Bloque A", 40), ("A", "Bloque B", 0),
+    ]  # fmt: skip
+
+
+def test_merged_cells_of_an_open_document_count_in_each_row() -> None:
+    rows = ["1", "Laboratorio|3", "A|2"], ["2", "", ""], ["3", "", "B"], ["4", "Aula", "B"]
+    found = read_rooms(open_document(["Salón", "Tipo", "Edificio"], *rows))
+    assert [(room.id, room.kind, room.building) for room in found.rooms] == [
+        ("1", "lab", "A"), ("2", "lab", "A"), ("3", "lab", "B"), ("4", "classroom", "B"),
+    ]  # fmt: skip
+
+
+def test_the_sheet_with_rooms_is_found_and_others_are_named() -> None:
+    found = read_rooms(workbook([["Contenido"]], ROWS, [["Piso", "Sede"]]))
+    assert found.rooms == ROOMS
+    assert "only the sheet Hoja2 is read, not Hoja1, Hoja3" in map(str, found.notes)
+
+
+def test_sheets_that_are_named_are_read_together() -> None:
+    north = [["Aula", "Cupo"], ["101", 40]]
+    south = [["Aulas del sur"], ["Cupo", "Piso", "Tipo", "Aula"], [24, 1, "Lab", "101"], ["viele", 1, "Aula", "102"]]
+    file = workbook([["Contenido"]], north, south, names="Inicio,Norte,Sur")
+    assert "only the sheet Sur is read, not Inicio, Norte" in map(str, read_rooms(file).notes)
+    found = read_rooms(file, sheets=["norte", "Sur"])
+    assert [(room.id, room.kind, room.building, room.seats) for room in found.rooms] == [
+        ("Norte 101", "classroom", "Norte", 40), ("Sur 101", "lab", "Sur", 24),
+    ]  # fmt: skip
+    assert [str(one) for one in found.problems] == [
+        "sheet Sur, line 4: seats must be a number from 0 to 10000, not 'viele'"
+    ]
+    assert not any("sheet" in str(note) for note in read_rooms(file, sheets=["Norte"]).notes)
+    for names, sentence in {
+        "Inicio": "sheet Inicio: line 1 is not a recognized header: Contenido",
+        "Este": "no sheet named 'Este'; available sheets: Inicio, Norte, Sur",
+    }.items():
+        with pytest.raises(InvalidImportFile) as invalid:
+            read_rooms(file, sheets=["Norte", names])
+        assert str(invalid.value) == sentence
+
+
+def test_a_sheet_for_each_type_says_what_its_rooms_are() -> None:
+    file = workbook([["Aula", "Cupo"], ["1", 40]], [["Aula", "Cupo"], ["2", 24]], names="Aulas,Laboratorios")
+    found = read_rooms(file, sheets=["Aulas", "Laboratorios"])
+    assert [(room.id, room.kind, room.building) for room in found.rooms] == [
+        ("1", "classroom", "Campus"), ("2", "lab", "Campus"),
+    ]  # fmt: skip
+
+
+def test_a_room_number_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
+    def date(book: Any, sheet: Any) -> None:
+        sheet.write_datetime(2, 0, datetime(2026, 5, 3), book.add_format({"num_format": "d-m"}))  # noqa: DTZ001
+
+    [problem] = read_rooms(workbook(ROWS, change=date)).problems
+    assert str(problem).startswith("line 3: room is a date, 2026-05-03")
+
+
+def test_a_time_and_a_formula_without_a_result_are_no_rooms() -> None:
+    def change(book: Any, sheet: Any) -> None:
+        sheet.write_datetime(1, 0, time(10, 30), book.add_format({"num_format": "hh:mm"}))
+        sheet.write_formula(2, 0, '="A"&1', None, "")
+        sheet.write_formula(3, 0, '="A"&2', None, "A2")
+        sheet.write_formula(4, 0, '="A"&3', None, "")
+
+    found = read_rooms(workbook([*ROWS, ["", "Aula", "B", "9"]], change=change))
+    assert [str(problem) for problem in found.problems] == [
+        "line 2: room is a time, 10:30:00: format the column as text, and type it again",
+        "lines 3 and 5: room is a formula without a result: open the file in a spreadsheet, and save it",
+    ]
+    assert [room.id for room in found.rooms] == ["A2"]
+    [problem] = read_rooms(open_document(["Salón", "Cupo"], ["1", "40"], ["2", "="])).problems
+    assert (problem.code, problem.about[0], problem.lines) == ("formula", "seats", (3,))
+
+
+@pytest.mark.parametrize("name", ["01-feb", "2-Jan", "3. Mrz", "10/fev", "5-sept.", "2026-03-10", "10/3/2026"])
+def test_a_date_that_was_saved_as_text_is_no_room(name: str) -> None:
+    [problem] = read(f"aula;cupo\n{name};40\n").problems
+    assert str(problem).startswith(f"line 2: room is a date, {name}: ")
+
+
+def test_numbers_as_programs_and_spreadsheets_write_them() -> None:
+    assert [room.id for room in read("aula;cupo\n101.0;40.0\n102.0;\n").rooms] == ["101", "102"]
+    assert [room.id for room in read("aula;cupo\n1.0;40.0\n1.1;\n").rooms] == ["1.0", "1.1"]
+    [problem] = read("aula;cupo\n2,00E+03;40\n").problems
+    assert str(problem).startswith("line 2: room is in scientific notation, 2,00E+03: ")
+
+
+@pytest.mark.parametrize("name", ["1-2", "01-FEB", "3-Mac", "1.02", "10/3", "2-Lab", "MAR-10", "1 Sur"])
+def test_a_name_that_no_spreadsheet_writes_for_a_date_is_a_room(name: str) -> None:
+    assert [room.id for room in read(f"aula;cupo\n{name};40\n").rooms] == [name]
+
+
+@pytest.mark.parametrize(
+    ("data", "sentence"),
+    [
+        (b"PK\x03\x04 and no more", "cannot be read"),
+        (text(ROWS[1:]).encode(), "line 1 is not a recognized header: 01402,Aula,Diseño,45"),
+        (b"Sede,Edificio\nNorte,A\n", "no column for rooms: found Sede, Edificio"),
+        (text(ROWS[:1]).encode(), "no rooms below the header"),
+        (workbook([]), "the file is empty"),
+        (b"Rooms: 6\nDays: 5\n", "no table found: "),
+        (b'<?xml version="1.0"?><rooms/>', "the file is XML or HTML: "),
+        (b"\xef\xbb\xbf\r\n", "the file is empty"),
+        (b"aula,edificio\n" + b"".join(b"%d,A\n" % number for number in range(30_000)), "more than 30000 rows"),
+    ],
+    ids=["damaged", "no header", "no column", "no rows", "empty sheet", "no table", "XML", "empty", "long"],
+)
+def test_what_is_no_list_of_rooms_is_told_in_a_sentence(data: bytes, sentence: str) -> None:
+    with pytest.raises(InvalidImportFile) as invalid:
+        read_rooms(data)
+    assert sentence in str(invalid.value)
+
+
+def test_a_sheet_with_a_far_cell_is_told_in_a_sentence() -> None:
+    """A test of its own, because the file takes a second to make."""
+    data = workbook([["a"]], change=lambda _, sheet: sheet.write(1_048_575, 16_383, "b"))
+    with pytest.raises(InvalidImportFile, match="cannot be read"):
+        read_rooms(data)
+
+
+def test_columns_can_be_named_with_or_without_a_header() -> None:
+    rows = "Norte,A,101,1\nNorte,A,102,N/A\n"
+    for header in ("", "Sede,Edificio,Área,?\n"):
+        found = read(header + rows, columns="-,building,room,accesible")
+        assert found.rooms == [Room("101", "classroom", "A", 0, ("accesible",)), Room("102", "classroom", "A", 0)]
+
+
+def test_a_running_number_is_no_room() -> None:
+    assert [room.id for room in read("ID SALA,NOMBRE,CUPO\n1,AU1,9\n2,402,9\n5,106,9\n").rooms] == ["AU1", "402", "106"]
+    assert [room.id for room in read("CODIGO,NOMBRE,CUPO\n402,Norte,9\n101,Sur,9\n").rooms] == ["402", "101"]
+
+
+def test_a_running_code_is_no_room_if_the_names_tell_rooms_apart() -> None:
+    found = read("room_id,room_name,block\nR01,410,A\nR02,406,A\nR03,410,B\n")
+    assert [room.id for room in found.rooms] == ["A 410", "A 406", "B 410"]
+    assert "room names are taken from column room_name, not from room_id" in map(str, found.notes)
+    found = read("room_id,room_name,block\nR01,Lab,A\nR02,Lab,A\n")
+    assert [room.id for room in found.rooms] == ["R01", "R02"]
+    assert "room names are taken from column room_id, not from room_name" in map(str, found.notes)
+
+
+def test_blanks_and_capitals_make_no_second_building() -> None:
+    rows = "Auditorium  Wing,Hall  1\nAuditorium Wing,Hall 2\nNORTH,N1\nNorth,N2\n"
+    assert [(room.building, room.id) for room in read(f"building,room\n{rows}").rooms] == [
+        ("Auditorium Wing", "Hall 1"), ("Auditorium Wing", "Hall 2"), ("NORTH", "N1"), ("NORTH", "N2"),
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize(("seats", "number"), [("45", 45), ("45.0", 45), ("45,0", 45), ("", 0), ("N/A", 0), ("0", 0)])
+def test_seats_as_spreadsheets_write_them(seats: str, number: int) -> None:
+    assert read(f"aula;cupo\nA;{seats}\n").rooms[0].seats == number
+
+
+@pytest.mark.parametrize("seats", ["1.000", "40-45", "10001", "45.5"])
+def test_seats_that_may_mean_something_else_are_a_problem(seats: str) -> None:
+    found = read(f"aula;cupo\nA;{seats}\n")
+    assert (codes(found)[1], found.catalog) == (["bad_number"], None)
+
+
+@pytest.mark.parametrize(
+    ("type_name", "kind", "labels"),
+    [
+        ("Sala de cómputo", "lab", ("Sala de cómputo",)), ("computer_lab", "lab", ("computer_lab",)),
+        ("Aula de informática", "lab", ("Aula de informática",)), ("LAB", "lab", ()),
+        ("Laboratorio de áreas sanitarias", "lab", ("Laboratorio de áreas sanitarias",)),
+        ("TEORIA", "classroom", ("TEORIA",)), ("Auditorio, proyector", "classroom", ("Auditorio", "proyector")),
+        ("Salón", "classroom", ()), ("", "classroom", ()), ("x" * 41, "classroom", ()), ("Taller", "lab", ("Taller",)),
+    ],
+)  # fmt: skip
+def test_types_say_the_kind_and_stay_as_labels(type_name: str, kind: str, labels: tuple[str, ...]) -> None:
+    [room] = read(f"aula;tipo\nA;{type_name}\n", kinds={"TALLER": "lab"}).rooms
+    assert (room.kind, room.labels) == (kind, labels)
+
+
+def test_a_type_spelled_wrong_is_what_it_looks_like() -> None:
+    found = read("aula;tipo\nA;Labratorio\nB;Oficinna\nC;Aula\nD;clasroom\nE;Officer\n")
+    assert [(room.id, room.kind) for room in found.rooms] == [("A", "lab"), ("C", "classroom"), ("D", "classroom")]
+    assert {
+        "line 2: type 'Labratorio' looks like a misspelling of laboratorio", "line 2: type 'Labratorio': lab",
+        "line 3: type 'Oficinna': left out", "line 6: type 'Officer' looks like a misspelling of office",
+    } <= {*map(str, found.notes)}  # fmt: skip
+
+
+@pytest.mark.parametrize("type_name", ["Store", "Stores", "Store room", "Lab Store", "Oficina", "Toilets", "Bodega"])
+def test_what_programs_do_not_get_is_left_out(type_name: str) -> None:
+    found = read(f"room;type\nA;{type_name}\nB;Classroom\n")
+    assert ([room.id for room in found.rooms], found.problems) == (["B"], [])
+    assert f"line 2: type '{type_name}': left out" in map(str, found.notes)
+    assert not any(note.code == "near_type" for note in found.notes)
+
+
+def test_a_room_that_no_term_could_have_is_a_problem() -> None:
+    [problem] = read("aula,equipo\nA,\nB\u200b,\n").problems
+    assert str(problem).startswith("line 3: id must be 1 to 200 printable")
+
+
+def test_labels_may_stand_on_lines_of_their_own() -> None:
+    assert read('aula,equipo\nA,"Proyector\nTV  4K, Mac"\n').rooms[0].labels == ("Proyector", "TV 4K", "Mac")
+
+
+def test_labels_that_no_room_can_have_are_left_out_with_a_note() -> None:
+    found = read(f"aula,tipo,equipo\nA,Teatro,{';'.join(map(str, range(17)))}\nB,Teatro,{'x' * 201};TV\n")
+    assert [room.labels for room in found.rooms] == [("Teatro", *map(str, range(15))), ("Teatro", "TV")]
+    assert [(note.about[2], note.lines) for note in found.notes if note.code == "labels"] == [
+        ("15, 16", (2,)), (f"{'x' * 79}…", (3,)),
+    ]  # fmt: skip
+    assert found.catalog is not None
+
+
+def test_a_room_without_its_building_is_a_problem() -> None:
+    [problem] = read("aula,edificio\n1,A\n2,\n").problems
+    assert str(problem) == "line 3: the building is missing"
+
+
+def test_rooms_of_two_buildings_may_have_the_same_number() -> None:
+    found = read("aula,edificio\n201,Bloque A\n202,Bloque A\n201+202,Bloque A\n201,Bloque B\n")
+    assert [room.id for room in found.rooms] == [
+        "Bloque A 201", "Bloque A 202", "Bloque A 201+Bloque A 202", "Bloque B 201",
+    ]  # fmt: skip
+    assert found.rooms[2].parts == ("Bloque A 201", "Bloque A 202")
+
+
+def test_a_room_is_joined_if_the_list_has_its_parts() -> None:
+    found = read("aula,cupo\nA10+11,80\nA12,40\nA13,40\nA12+A13,80\n")
+    assert [room.parts for room in found.rooms] == [(), (), (), ("A12", "A13")]
+
+
+FACULTIES = {1: "Ingeniería", 2: "Facultad de Ciencias", 3: "Artes, Letras y Cine"}
+
+
+@pytest.mark.parametrize(
+    ("cell", "kept_for"),
+    [
+        ("Facultad de Ingeniería", [1]), ("CIENCIAS", [2]), ("1", [1]), ("Ciencias, ingenieria", [1, 2]),
+        ("Artes, Letras y Cine", [3]), ("Artes, Letras y Cine; Ciencias", [2, 3]), ("", []), ("N/A", []),
+        ("Física", []),
+    ],
+)  # fmt: skip
+@pytest.mark.parametrize("title", ["Facultad", "Faculty", "Escuela", "kept_for", "Reservada para"])
+def test_a_room_is_kept_for_the_faculties_of_its_row(cell: str, kept_for: list[int], title: str) -> None:
+    [room] = read(f'aula;cupo;{title}\nA;40;"{cell}"\n', faculties=FACULTIES).rooms
+    assert [faculty.faculty_id for faculty in room.kept_for] == kept_for
+
+
+def test_owners_that_are_no_faculty_are_named_once_and_lock_nothing() -> None:
+    found = read("aula;facultad\nA;Física\nB;Rectorado\nC;Física\nD;Ciencias\n", faculties=FACULTIES)
+    assert found.catalog is not None
+    assert [str(note) for note in found.notes if note.code.startswith("kept")] == [
+        "line 5: kept for Facultad de Ciencias",
+        "lines 2, 3 and 4: open to all faculties, because there is no faculty named Física, Rectorado; "
+        "known faculties: Ingeniería, Facultad de Ciencias, Artes, Letras y Cine",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("titles", "row"),
+    [
+        ("id,kind,building,seats,labels,state,faculty,program,transaction", "A,lab,B,1,,taken,Ciencias,Física,t1"),
+        ("Edificio,Aula,Tipo,Puestos,Estado,Programa,Facultad", "B,A,lab,1,ocupada,Física,Ciencias"),
+        ("id,kind,building,seats,labels,faculty,kept_for", "A,lab,B,1,,Ciencias,"),
+    ],
+)
+def test_a_faculty_that_has_a_room_in_an_exported_list_does_not_keep_it(titles: str, row: str) -> None:
+    [room] = read(f"{titles}\n{row}\n", faculties=FACULTIES).rooms
+    assert room == Room("A", "lab", "B", 1)
+
+
+def test_a_room_with_a_row_for_each_faculty_is_kept_for_all_of_them() -> None:
+    found = read("aula;cupo;facultad\nA;4;1\nA;4;2\nB;4;\nA+B;8;3\n", faculties=FACULTIES)
+    assert [[str(faculty) for faculty in room.kept_for] for room in found.rooms] == [
+        ["Ingeniería", "Facultad de Ciencias"], [], ["Ingeniería", "Facultad de Ciencias"],
+    ]  # fmt: skip
+    assert "kept_in_parts" in codes(found)[0]
+
+
+def test_equal_rows_count_once_and_others_contradict_each_other() -> None:
+    found = read("aula,cupo\nA,40\nB,40\nA,40\nB,30\n")
+    assert [note.lines for note in found.notes if note.code == "equal"] == [(4,)]
+    assert [(problem.about, problem.lines) for problem in found.problems] == [(("'B'",), (3, 5))]
+
+
+NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(composed).filter(is_name).filter(
+    lambda name: "  " not in name
+)  # fmt: skip
+
+
+@given(
+    st.lists(st.tuples(NAMES, st.sampled_from(["classroom", "lab"]), NAMES, st.integers(0, 10_000)), min_size=1),
+    st.permutations(["id", "kind", "building", "seats", "name", "type"]),
+)
+def test_a_list_that_older_versions_read_gives_the_same_rooms_in_its_own_order(
+    rows: list[tuple[str, str, str, int]], columns: list[str]
+) -> None:
+    buildings = {building for _, _, building, _ in rows}
+    assume(len({*map(spelling, buildings)}) == len(buildings))
+    file = StringIO()
+    writer = csv.DictWriter(file, columns, restval="1")
+    writer.writeheader()
+    writer.writerows(dict(zip(("id", "kind", "building", "seats"), row, strict=True)) for row in rows)
+    try:
+        before = parse_rooms(csv.DictReader(StringIO(file.getvalue(), newline="")))
+    except CatalogInvalid:
+        return
+    now = read(file.getvalue()).catalog
+    assert now is not None
+    assert Catalog.of(now.rooms).catalog_id == before.catalog_id
+    assert now.ids == tuple(composed(row[0]) for row in rows)

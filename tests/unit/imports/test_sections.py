@@ -1,0 +1,194 @@
+"""Lists of sections: rows that say when get their rooms by the hour."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from typing import Any
+
+import pytest
+
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import RequestImport, read_wishes
+from projections.rooms.domain.meeting_times import hour_texts, week_texts
+from projections.rooms.domain.requirements import ANY
+from tests.unit.imports.files import workbook
+
+
+def read(text: str, **options: Any) -> RequestImport:
+    return read_wishes(text.encode(), "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
+
+
+def sections(found: RequestImport) -> list[tuple[str, str, str]]:
+    """Program, group and hours of each request."""
+    fits = [(wish.program, wish.fit or ANY) for wish in found.wishes]
+    return [(program, fit.group, ", ".join(hour_texts(fit.hours))) for program, fit in fits]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Programa;Grupo;Horario\nFísica;01;Lu y Mi 8-10\n",
+        "Curso;Días;Hora;Sección\nFísica;LMi;8:00-10:00;01\n",
+        "Asignatura;Grupo;Día;Inicio;Fin\nFísica;01;Lu;8:00;10:00\nFísica;01;Mi;8:00;10:00\n",
+        "Asignatura;Grupo;Lunes;Martes;Miércoles\nFísica;01;8-10;;8-10\nQuímica;;;;\n",
+        "Asignatura;Grupo;Lu;Ma;Mi;Horario\nFísica;01;x;;x;8-10\n",
+        "Asignatura;Grupo;L;M;X;J;V\nFísica;01;8-10;;8-10;;\n",
+        "Asignatura;Grupo;Día 1;Hora 1;Día 2;Hora 2\nFísica;01;Lu;8-10;Mi;8-10\n",
+        "Subj,Sec,Enrl,Days & Times\nFísica,01,,MoWe 8:00AM - 10:00AM\n",
+        "Course,Section,MeetingTime,MeetingDays\nFísica,01,8:00 AM - 10:00 AM,MW\nArt,01,,TBA\n",
+        "Veranstaltung;Gruppe;Tag;von;bis\nFísica;01;Mo;8:00;10:00\nFísica;01;Mi;8:00;10:00\n",
+    ],
+)
+def test_hours_stand_in_one_column_or_several(text: str) -> None:
+    assert sections(read(text)) == [("Física", "01", "MO 08:00-10:00, WE 08:00-10:00")]
+
+
+def test_columns_that_name_a_course_are_joined_and_rooms_of_earlier_are_passed_over() -> None:
+    for titles in ("subject,number", "dept,number", "Subject,Catalog Nbr", "Subj,Crse"):
+        found = read(f"{titles},section,seats,room,when\nCS,101,A,45,B-201,MWF 9-10\n")
+        [wish] = found.wishes
+        assert (wish.program, wish.classrooms, (wish.fit or ANY).seats) == ("CS 101", 1, 45)
+    assert read("course,code,dept,when\nIntro,CS101,Mathematics,MWF 9-10\n").wishes[0].program == "CS101 Intro"
+    rooms = "Programa;Grupo;Salones;Horario\nFísica;01;{};Lu 8-10\n"
+    assert [read(rooms.format(cell)).wishes[0].classrooms for cell in ("2", "B-201", "201")] == [2, 1, 1]
+
+
+def test_a_shift_names_the_group_only_if_no_column_does_better() -> None:
+    assert sections(read("Programa;Turno;Grupo;Horario\nFísica;Mañana;01;Lu 8-10\n"))[0][1] == "01"
+    assert sections(read("Programa;Turno;Horario\nFísica;Mañana;Lu 8-10\n"))[0][1] == "Mañana"
+    portuguese = "Unidade curricular;Turno;Turma;Horário\nFísica;TP01;MEA1;Seg 8-10\nFísica;TP02;MEA1;Ter 8-10\n"
+    assert [group for _, group, _ in sections(read(portuguese))] == ["TP01", "TP02"]
+
+
+def test_a_group_has_one_room_for_all_its_hours() -> None:
+    text = "Programa;Grupo;Cupo;Horario\nFísica;01;40;Mi 8-10\nFísica;02;40;Lu 8-10\nFísica;01;40;Lu 8-10\n"
+    found = read(text + "Física;01;40;Mi 8-10\n")
+    assert sections(found) == [("Física", "01", "MO 08:00-10:00, WE 08:00-10:00"), ("Física", "02", "MO 08:00-10:00")]
+    assert [str(note) for note in found.notes] == ["line 5: duplicate of an earlier row: counted once"]
+    assert list(found.typed.values()) == ["Mi 8-10; Lu 8-10", "Lu 8-10"]
+    assert len(read(text, apart=True).wishes) == 3
+    ungrouped = read("Programa;Cupo;Horario\nFísica;40;Lu 8-10\nFísica;40;Lu 8-10\n")
+    assert len({wish.transaction_id for wish in ungrouped.wishes}) == 2
+
+
+def test_unclear_rows_are_left_out_with_their_whole_group() -> None:
+    rows = "Física;01;40;Lu 8-10\nFísica;02;40;Lu 8-10\nFísica;01;40;Ma 1-3\nArte;;x;Lu 8-10\n"
+    text = f"Programa;Grupo;Cupo;Horario\n{rows}"
+    found = read(text)
+    assert sections(found) == [("Física", "02", "MO 08:00-10:00")]
+    assert [(row.row.line, row.typed, [remark.code for remark in row.why]) for row in found.left_out] == [
+        (2, "Lu 8-10", ["unclear_group"]), (4, "Ma 1-3", ["at_night"]), (5, "Lu 8-10", ["bad_number"]),
+    ]  # fmt: skip
+    assert found.problems == []
+    assert len(read(text, apart=True).wishes) == 2
+
+
+def test_rows_without_hours_get_no_room() -> None:
+    found = read("Programa;Grupo;Horario\nFísica;01;Lu 8-10\nArte;01;TBA\nCanto;01;\n")
+    assert len(found.wishes) == 1
+    assert [str(note) for note in found.notes] == ["lines 3 and 4: skipped: no meeting times"]
+
+
+def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
+    plain = read("Programa;Salones;Cupo\nFísica;2;40\n").wishes
+    for column, cell in (("Horas", "4"), ("Horario", "Diurno"), ("Grupo", "01"), ("Observaciones", "desde las 8:00")):
+        assert read(f"Programa;Salones;Cupo;{column}\nFísica;2;40;{cell}\n").wishes == plain
+
+
+@pytest.mark.parametrize(
+    ("cells", "columns"),
+    [
+        ("8:00;10:00", "from,until"), ("Lu 8-10;", "hours,-"), ("08:00 - 10:00;x", "hours,-"), ("8-10;", "hours,-"),
+    ],
+)
+def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells: str, columns: str) -> None:
+    with pytest.raises(InvalidImportFile, match="column Franja contains times") as invalid:
+        read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n")
+    assert invalid.value.columns == f"program,seats,{columns}"
+    assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").wishes[0].classrooms == 1
+
+
+def test_a_list_without_a_header_is_told_how_its_columns_could_be_named() -> None:
+    rows = "Física;35;Lu;8:00;10:00\nArte;45;Ma;9:00;11:00\n", "Física;Lu 8-10\nArte;Ma 9-11\n"
+    for text, columns in zip(rows, ("program,seats,days,from,until", "program,hours"), strict=True):
+        with pytest.raises(InvalidImportFile) as invalid:
+            read(text)
+        assert invalid.value.columns == columns
+        assert len(read(text, columns=columns).wishes) == 2
+
+
+def test_hours_of_which_a_spreadsheet_made_a_date_are_named() -> None:
+    header = ["Programa", "Grupo", "Lunes", "Martes"]
+
+    def change(book: Any, sheet: Any) -> None:
+        sheet.write_datetime(1, 2, date(2026, 10, 8), book.add_format({"num_format": "d-mmm"}))
+
+    file = workbook([header, ["Física", "01", "", ""], ["Arte", "01", "", "8:00-10:00"]], change=change)
+    found = read_wishes(file, "2026-2", {1: "Ingeniería"}, faculty_id=1)
+    assert [str(remark) for row in found.left_out for remark in row.why] == [
+        "line 2: Lunes is a date, 2026-10-08: format the column as text, and type it again"
+    ]
+
+
+def in_weeks(found: RequestImport) -> list[tuple[str, str]]:
+    """Hours and weeks of each request."""
+    fits = [wish.fit or ANY for wish in found.wishes]
+    return [(", ".join(hour_texts(fit.hours)), ", ".join(week_texts(fit.weeks))) for fit in fits]
+
+
+def test_a_column_of_weeks_says_when_rooms_are_needed() -> None:
+    cells = "1-7", "Semanas 8 a 14", "1,3,5", "1–3 y 9", "", "-"
+    rows = "".join(f'Física;0{number};Lu 8-10;"{cell}"\n' for number, cell in enumerate(cells))
+    found = read(f"Programa;Grupo;Horario;Semanas\n{rows}")
+    assert [weeks for _, weeks in in_weeks(found)] == ["1-7", "8-14", "1, 3, 5", "1-3, 9", "", ""]
+    number_of_weeks = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;14\n")
+    assert in_weeks(number_of_weeks) == [("MO 08:00-10:00", "")]
+    unclear = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;1-7\nArte;01;Lu 8-10;impares\n")
+    assert str(unclear.left_out[0].why[0]) == "line 3: invalid term weeks impares: expected a form such as 1-7 or 1,3,5"
+
+
+DATED = "Unidade;Turno;Dia da semana;Início;Fim;Data\n"
+
+
+def dated(group: str, day: str, *dates: str) -> str:
+    return "".join(f"Física;{group};{day};8:00;10:00;{one}\n" for one in dates)
+
+
+def test_a_row_for_each_date_becomes_one_request_with_its_weeks() -> None:
+    monday, wednesday = ("05/09/2022", "12/09/2022", "19/09/2022", "26/09/2022"), ("07/09/2022", "14/09/2022")
+    text = DATED + dated("01", "Seg", *reversed(monday)) + dated("01", "Qua", *wednesday)
+    text += dated("02", "Seg", *monday[1:])
+    first_day = date(2022, 9, 7)
+    expected = [("MO 08:00-10:00", "1-4"), ("WE 08:00-10:00", "1-2"), ("MO 08:00-10:00", "2-4")]
+    assert in_weeks(read(text, first_day=first_day)) == expected
+    assert in_weeks(read(text, first_day=first_day, apart=True)) == expected
+    without = read(text)
+    assert in_weeks(without) == [("MO 08:00-10:00, WE 08:00-10:00", ""), ("MO 08:00-10:00", "")]
+    assert str(without.notes[0]) == "column Data is ignored unless the first day of the term is given (--from)"
+
+
+def test_a_group_keeps_one_room_though_its_days_have_other_holidays() -> None:
+    weeks = [date(2022, 9, 5) + timedelta(weeks=week) for week in range(8)]
+    monday, wednesday = (
+        [f"{one + timedelta(day):%d/%m/%Y}" for number, one in enumerate(weeks) if number != holiday]
+        for day, holiday in ((0, 3), (2, 5))
+    )
+    found = read(DATED + dated("01", "Seg", *monday) + dated("01", "Qua", *wednesday), first_day=weeks[0])
+    assert in_weeks(found) == [("MO 08:00-10:00, WE 08:00-10:00", "1-8")]
+
+
+@pytest.mark.parametrize(
+    ("cell", "why"),
+    [
+        ("09/01/2022", "day and month are ambiguous in 09/01/2022: write the year first, as in 2026-08-03"),
+        ("2022-08-31", "2022-08-31 is outside the term"), ("2022-02-30", "2022-02-30 is not a valid date"),
+    ],
+)  # fmt: skip
+def test_a_date_that_says_no_week_is_left_out(cell: str, why: str) -> None:
+    found = read(DATED + dated("01", "Seg", cell), first_day=date(2022, 9, 5))
+    assert [str(row.why[0]) for row in found.left_out] == [f"line 2: {why}"]
+
+
+def test_first_and_last_dates_say_the_weeks() -> None:
+    text = "Course,Section,MeetingTime,MeetingDays,SectionStartDate,SectionEndDate\nArt,1,8-9,MW,2/3/2020,3/26/2020\n"
+    assert in_weeks(read(text, first_day=date(2020, 2, 3))) == [("MO 08:00-09:00, WE 08:00-09:00", "1-8")]

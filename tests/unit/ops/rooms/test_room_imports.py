@@ -1,0 +1,201 @@
+"""Commands that read lists of rooms."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections import Counter
+from datetime import datetime
+from io import BytesIO
+from pathlib import Path
+from zipfile import ZipFile
+
+from python_calamine import CalamineWorkbook
+
+from es.log.base import LogWrite
+from es.log.lmdb_log import LmdbLog
+from nodes.imports.rooms import read_rooms
+from nodes.rooms.catalog_file import load_catalog
+from projections.rooms.commands import OpenTerm
+from projections.rooms.domain.catalog import Room, default_catalog
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.machine import RoomsMachine
+from tests.unit.imports.files import workbook
+from tests.unit.ops.command import aulario, json_lines
+from tests.unit.rooms.driver import Driver
+from tests.waiting import WITHIN_S
+
+ROWS = "Salón;Tipo;Cupo\n101;Aula;40\n102;Taller;24\n"
+
+
+def test_check_shows_how_a_list_is_understood(tmp_path: Path) -> None:
+    path = tmp_path / "salones.csv"
+    path.write_text(ROWS)
+    shown = aulario("room", "check", path, "--kind", "taller=lab")
+    assert (shown.returncode, shown.stderr) == (0, "")
+    assert shown.stdout.startswith(f"{path}: 2 rooms\n")
+    found = json.loads(aulario("room", "check", path, "--kind", "taller=lab", "-o", "json").stdout)
+    assert [(room["id"], room["kind"]) for room in found["rooms"]] == [("101", "classroom"), ("102", "lab")]
+
+
+def test_check_names_what_is_wrong_and_the_option_that_helps(tmp_path: Path) -> None:
+    path = tmp_path / "salones.csv"
+    path.write_text(f"{ROWS}103;Aula;viele\n")
+    shown = aulario("room", "check", path)
+    assert shown.returncode == 1
+    assert shown.stdout.endswith("PROBLEM  line 4: seats must be a number from 0 to 10000, not 'viele'\n")
+    path.write_text("Sede;Edificio;Área\nNorte;A;101\n")
+    refused = aulario("room", "check", path)
+    assert (refused.returncode, refused.stdout) == (1, "")
+    assert refused.stderr.endswith("; write room in its place in --columns -,building,-\n")
+
+
+def test_the_sheet_that_is_no_list_is_named_with_the_others(tmp_path: Path) -> None:
+    path = tmp_path / "plan.xlsx"
+    path.write_bytes(workbook([["Curso", "Color"]], [["Aula", "Cupo"], ["1", 4]], names="Cursos,Aulas"))
+    assert aulario("room", "check", path, "--sheet", "Aulas").returncode == 0
+    refused = aulario("room", "check", path, "--sheet", "Cursos").stderr
+    error = "sheet Cursos: line 1 is not a recognized header: Curso,Color"
+    assert f"{error}; other sheets, for --sheet: Aulas; name the" in refused
+
+
+def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:
+    rooms = json_lines(aulario("room", "list", "--dir", history, "--term", "2025-2", "--taken", "-o", "json").stdout)
+    assert Counter((room["state"], room["kind"], room["transaction"]) for room in rooms) == {
+        ("taken", "classroom", "t1"): 7, ("taken", "lab", "t1"): 2,
+        ("held", "classroom", "t2"): 8, ("held", "lab", "t2"): 3,
+    }  # fmt: skip
+    free = ("room", "list", "--dir", history, "--term", "2025-2", "--free", "-o", "json")
+    assert len(json_lines(aulario(*free).stdout)) == 420
+    assert [room["id"] for room in json_lines(aulario(*free, "--need", "b01", "--seats", 25).stdout)] == [
+        f"B01-C{number:02}" for number in range(16, 39)
+    ]
+
+
+def test_each_group_of_a_shared_room_has_a_line_and_the_list_can_be_read_again(tmp_path: Path) -> None:
+    assert aulario("init", "--dir", tmp_path).returncode == 0
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
+    for group, meeting in (("02", "TU 08:00-10:00"), ("01", "MO 08:00-10:00")):
+        driver.allocate(group, 1, 0, term="2026-1", fit=Requirements(30, hours=hours_of([meeting]), group=group))
+    log = LmdbLog.open(tmp_path / "server-a")
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.close()
+    listed = "room", "list", "--dir", tmp_path, "--term", "2026-1"
+    rows = json_lines(aulario(*listed, "-o", "json").stdout)
+    assert [(row["id"], row["state"], row["group"], row["hours"]) for row in rows] == [
+        ("A", "shared", "01", ["MO 08:00-10:00"]), ("A", "shared", "02", ["TU 08:00-10:00"]), ("B", "free", None, []),
+    ]  # fmt: skip
+    then = json_lines(aulario(*listed, "--when", "Tu 9-10", "-o", "json").stdout)
+    assert [(row["id"], row["group"]) for row in then] == [("A", "02"), ("B", None)]
+    found = read_rooms(aulario(*listed, "-o", "csv").stdout.encode())
+    assert ([room.id for room in found.rooms], found.problems) == (["A", "B"], [])
+
+
+def test_a_term_without_requests_has_the_configured_rooms(history: Path) -> None:
+    (history / "rooms.csv").write_text("id;kind;building;seats;labels\n01402;lab;A;24;Projector, Mac\n")
+    environ = {"AULARIO_CATALOG": str(history / "rooms.csv"), "AULARIO_TERM": "2031-1"}
+    shown = aulario("room", "list", "--dir", history, "--need", "mac", "-o", "csv", environ=environ)
+    assert shown.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,'
+    refused = aulario("room", "list", "--dir", history, "--term", "2031-2")
+    assert (refused.returncode, refused.stderr.splitlines()[-1]) == (
+        2, "Error: there is no term 2031-2; up to this point the log has: 2025-2"
+    )
+
+
+def opened(cluster: Path, term: str, rows: str, answers: bytes) -> subprocess.CompletedProcess[str]:
+    """What `aulario term open` asks at a terminal."""
+    path = cluster / "salones.csv"
+    path.write_text(rows)
+    terminal, keyboard = os.openpty()
+    os.write(terminal, answers)
+    command = [sys.executable, "-m", "ops.cli", "term", "open", term, "--rooms", str(path), "--dir", str(cluster)]
+    asked = subprocess.run(command, stdin=keyboard, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+    os.close(keyboard)
+    os.close(terminal)
+    return asked
+
+
+def test_a_term_gets_no_rooms_before_the_question_is_answered(history: Path) -> None:
+    asked = opened(history, "2026-1", ROWS, b"n\n")
+    assert (asked.returncode, "Taller" in asked.stdout) == (1, True)
+    assert asked.stderr.startswith("Give term 2026-1 these 2 rooms? [y/N]: ")
+    assert asked.stderr.endswith("Error: nothing was done\n")
+
+
+def test_who_would_lose_sample_rooms_is_told_first(history: Path) -> None:
+    asked = opened(history, "2025-2", ROWS, b"n\n")
+    told = "These rooms replace the sample rooms: 2 requests lose their rooms.\nGive term 2025-2 these 2 rooms? [y/N]: "
+    assert asked.stderr.startswith(told)
+
+
+def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) -> None:
+    assert aulario("init", "--dir", tmp_path).returncode == 0
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
+    driver.allocate("t1", 2, 0, term="2026-1")
+    log = LmdbLog.open(tmp_path / "server-a")
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.close()
+    one = opened(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
+    questions = "Was the allocated room B renamed to B Turing?", "Give term 2026-1 these 2 rooms?"
+    assert one.stderr.startswith("".join(f"{question} [y/N]: " for question in questions))
+    both = opened(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
+    question = "Were these 2 allocated rooms renamed as shown?"
+    assert both.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
+    assert both.stderr.endswith("Error: nothing was done\n")
+
+
+def written(history: Path, *command: object, **environ: str) -> bytes:
+    """The spreadsheet that a command writes."""
+    clean = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
+    words = [sys.executable, "-m", "ops.cli", *map(str, command), "--dir", str(history), "-o", "xlsx"]
+    return subprocess.run(words, env=clean | environ, capture_output=True, check=True, timeout=WITHIN_S).stdout
+
+
+def test_a_list_that_was_written_as_a_spreadsheet_is_read_again(history: Path) -> None:
+    path = history / "rooms.csv"
+    path.write_text(
+        "id,kind,building,seats,labels,kept_for\n01402,classroom,=A,45,Mac; Piano,Ciencias\n0003,lab,=A,0,,\n"
+        "1+2,lab,A,9,,\n1,lab,A,4,,\n2,lab,A,5,,Ciencias; Ingeniería\n"
+    )
+    sheet = written(history, "room", "list", AULARIO_CATALOG=str(path), AULARIO_TERM="2031-1")
+    faculties = {1: "Ingeniería", 2: "Ciencias"}
+    again = read_rooms(sheet, faculties=faculties).catalog
+    assert again is not None
+    assert again.rooms == load_catalog(path, faculties).rooms
+    assert list(map(str, again.rooms[-1].kept_for)) == ["Ingeniería", "Ciencias"]
+
+
+def test_tables_explanations_and_spreadsheets_have_one_time_zone_and_name_it(history: Path) -> None:
+    santiago = {"AULARIO_TIME_ZONE": "America/Santiago", "TZ": "Asia/Tokyo"}
+    for command in (("allocations", "--dir", history), ("explain", "t1", "--dir", history)):
+        done = aulario(*command, environ=santiago)
+        assert "1969-12-31 21:00:01 America/Santiago" in done.stderr
+        assert "1969-12-31 21:00:01 " in done.stdout
+    sheet = BytesIO(written(history, "allocations", **santiago))
+    header, row = CalamineWorkbook.from_filelike(sheet).get_sheet_by_index(0).to_python()
+    assert row[header.index("confirmed")] == datetime(1969, 12, 31, 21, 0, 1)  # noqa: DTZ001
+    assert b"(America/Santiago)" in ZipFile(sheet).read("xl/styles.xml")
+    [line] = json_lines(aulario("allocations", "--dir", history, "-o", "json", environ=santiago).stdout)
+    assert line["confirmed"] == 1_000_000, "that is UTC"
+
+
+def test_a_log_that_is_named_has_the_time_zone_of_its_cluster(history: Path) -> None:
+    path = history / "aulario.toml"
+    path.write_text(f'time_zone = "America/Santiago"\n{path.read_text()}')
+    done = aulario("log", "tail", history / "server-a", "-n", 1)
+    assert "time (America/Santiago)" in done.stdout and "1969-12-31 21:00:01.000" in done.stdout
+
+
+def test_times_are_dates_in_a_spreadsheet(history: Path) -> None:
+    header, row = CalamineWorkbook.from_filelike(
+        BytesIO(written(history, "allocations", TZ="America/Bogota"))
+    ).get_sheet_by_index(0).to_python()  # fmt: skip
+    values = dict(zip(header, row, strict=True))
+    assert (values["transaction_id"], values["confirmed"]) == ("t1", datetime(1969, 12, 31, 19, 0, 1))  # noqa: DTZ001
