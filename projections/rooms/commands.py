@@ -76,7 +76,7 @@ class Reserve(NamedTuple):
 
     - `partial`: accept fewer rooms if not all are free (A7)
     - `fit`: the requirements for each room, and the meeting times
-    - `checks`: refuse the request if it looks like a mistake (`slips`)
+    - `checks`: refuse the request if it looks like a mistake (`decisions.prechecks`)
     - `hold_ms`: how long to hold the rooms; None for the configured time
     """
 

@@ -1,8 +1,8 @@
 """Allocation policies: pure functions that choose the rooms for a request.
 
 A policy sees only the catalog, the free rooms and the request. Each decision records the number of its policy, and
-`reasons` reruns that policy to explain the decision. A released policy must therefore never change; add a new one with
-a new name and number instead.
+`queries.explanations` reruns that policy to explain the decision. A released policy must therefore never change; add a
+new one with a new name and number instead.
 """
 
 from __future__ import annotations
