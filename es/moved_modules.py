@@ -524,8 +524,9 @@ SPLIT: Final = {
     "nodes.security.roles": ("nodes.transport.authorization", "nodes.rooms.principals"),
     "nodes.server.process": ("nodes.replication.datadir", "nodes.replication.server"),
     "ops.rooms.use": ("ops.rooms.services.exports",),
+    "projections.rooms.allocations": ("projections.rooms.queries.exported_allocations",),
 }
-"""Where the rest of an old module is, if what it held is in several now."""
+"""For an old module that was split, the modules that hold its other parts."""
 
 RENAMED: Final[dict[str, dict[str, str]]] = {
     "es.codec": {"Entry": "LogEntry", "Stamp": "BatchStamp"},
@@ -850,10 +851,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     },
     "projections.rooms.policies.base": {"Selection": "RoomSelection"},
     "projections.rooms.policies.best_fit": {"Index": "CatalogIndex", "Place": "RoomGroup"},
-    "projections.rooms.queries.allocations": {
+    "projections.rooms.queries.allocations": {"TermUse": "TermSummary"},
+    "projections.rooms.queries.exported_allocations": {
         "Allocations": "AllocationsFromExport",
         "TermState": "TermAllocations",
-        "TermUse": "TermSummary",
     },
     "projections.rooms.queries.catalog_preview": {"ListPreview": "CatalogPreview"},
     "projections.rooms.queries.event_log": {"LogView": "EventLogQuery"},

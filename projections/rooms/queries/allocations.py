@@ -1,15 +1,10 @@
-"""Query all allocations that were ever confirmed (A17), by term.
-
-Commands and pages read them from the request history. They can also be computed from the exported events of a log.
-
-Commands and pages get the same results from a `RequestHistory` instead (`projections.rooms.queries.allocations`).
-"""
+"""Query the confirmed allocations by term, the history of each room, and the changes since an event (A17)."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import groupby, pairwise
 from operator import attrgetter
@@ -28,9 +23,6 @@ CLOSED: Final = "closed"
 """Allocation states: active, released, or ended by closing the term."""
 MOVED: Final = "moved"
 """The state of a period in a room's history that ended when the allocation was moved to another room."""
-
-Transaction = tuple[int, str]
-"""A faculty id and a transaction id. The pair may be reused after its term is closed (A10)."""
 
 ADDED: Final = "added"
 RENAMED: Final = "renamed"
@@ -97,121 +89,6 @@ class Allocation:
     def has(self, room: str) -> bool:
         """Return whether the allocation includes `room`."""
         return room in self.classrooms or room in self.labs or room in self.mobile
-
-
-@dataclass(slots=True)
-class TermAllocations:
-    """A term and its allocations, in confirmation order.
-
-    `opened` and `closed` are log times in µs. `rooms` holds every room the term ever had, while `classrooms` and `labs`
-    count its current single rooms. `parts` maps each joined room to its number of parts.
-    """
-
-    term: str
-    opened: int
-    rooms: frozenset[str]
-    classrooms: int
-    labs: int
-    closed: int | None = None
-    closed_by: str | None = None
-    allocations: list[Allocation] = field(default_factory=list)
-    parts: dict[str, int] = field(default_factory=dict)
-
-    def list_rooms(self, rooms: Sequence[Mapping[str, Any]]) -> None:
-        """Apply a new catalog. Rooms of earlier catalogs remain in `rooms`."""
-        kinds = Counter(room["kind"] for room in rooms if "parts" not in room)
-        self.rooms |= {room["id"] for room in rooms}
-        self.classrooms, self.labs = kinds["classroom"], kinds["lab"]
-        self.parts |= {room["id"]: len(room["parts"]) for room in rooms if "parts" in room}
-
-    def singles(self, rooms: Sequence[str]) -> int:
-        """Count single rooms, counting a joined room as its parts."""
-        return sum(self.parts.get(room, 1) for room in rooms)
-
-
-class AllocationsFromExport:
-    """Build the terms and their allocations from exported events. Only `take` modifies the state."""
-
-    def __init__(self) -> None:
-        self.terms: dict[str, TermAllocations] = {}
-        """Terms by name, in opening order."""
-        self._faculties: dict[int, str] = {}
-        self._held: dict[Transaction, Mapping[str, Any]] = {}
-        self._active: dict[Transaction, Allocation] = {}
-
-    def take(self, event: Mapping[str, Any]) -> None:
-        """Apply the next event from `projections.rooms.history.export.EventExporter`, starting at sequence number 1."""
-        body = event["body"]
-        match event["type"]:
-            case "TermOpened":
-                opened = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
-                opened.list_rooms(body["rooms"])
-            case "TermRelisted":
-                self.terms[body["term"]].list_rooms(body["rooms"])
-                self._rename(body["term"], body.get("renamed", {}))
-            case "Corrected":
-                moved: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
-                for change in body["changes"]:
-                    moved.setdefault(_transaction(change), {})[change["room"]] = change
-                for transaction, changes in moved.items():
-                    self._active[transaction].move(changes)
-                    self._active[transaction].corrected = event["ts"]
-            case "TermClosed":
-                self._close(self.terms[body["term"]], event)
-            case "FacultyRegistered":
-                self._faculties[body["faculty_id"]] = body["faculty"]
-            case "Reserved":
-                self._held[_transaction(body)] = body
-            case "Confirmed":
-                self._confirm(self._held.pop(_transaction(body)), event)
-            case "Rejected" | "Expired":
-                del self._held[_transaction(body)]
-            case "Released":
-                _end(self._active.pop(_transaction(body)), RELEASED, event, body["reason"])
-
-    def all(self) -> Iterator[Allocation]:
-        """Yield all allocations, term by term."""
-        for term in self.terms.values():
-            yield from term.allocations
-
-    def _rename(self, term: str, names: Mapping[str, str]) -> None:
-        if not names:
-            return
-        for allocation in self.terms[term].allocations:
-            allocation.rename(names)
-        for transaction, held in self._held.items():
-            if held["term"] == term:
-                kinds = "classrooms", "labs", "mobile"
-                called = {kind: [names.get(room, room) for room in held[kind]] for kind in kinds}
-                self._held[transaction] = {**held, **called}
-
-    def _confirm(self, held: Mapping[str, Any], event: Mapping[str, Any]) -> None:
-        confirmed = Allocation(
-            held["term"], held["faculty_id"], self._faculties[held["faculty_id"]], held["program_id"], held["program"],
-            held["transaction_id"], held["classrooms"], held["labs"], held["mobile"],
-            event["ts"], event["epoch"], event["seq"], event["hash"], asked_as=held.get("asked_as"),
-            hours=held.get("hours", ()), group=held.get("group"),
-            weeks=held.get("weeks", ()),
-        )  # fmt: skip
-        self._active[_transaction(held)] = confirmed
-        self.terms[confirmed.term].allocations.append(confirmed)
-
-    def _close(self, term: TermAllocations, event: Mapping[str, Any]) -> None:
-        term.closed, term.closed_by = event["ts"], event["actor"]
-        for allocation in term.allocations:
-            if allocation.state == CONFIRMED:
-                _end(allocation, CLOSED, event, None)
-                del self._active[allocation.faculty_id, allocation.transaction_id]
-        self._held = {transaction: held for transaction, held in self._held.items() if held["term"] != term.term}
-
-
-def _transaction(body: Mapping[str, Any]) -> Transaction:
-    return body["faculty_id"], body["transaction_id"]
-
-
-def _end(allocation: Allocation, state: str, event: Mapping[str, Any], reason: str | None) -> None:
-    allocation.state, allocation.ended, allocation.ended_by = state, event["ts"], event["actor"]
-    allocation.reason = reason
 
 
 class TermSummary(NamedTuple):
