@@ -133,7 +133,10 @@ def _describe_process(answer: Plain) -> str:
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
-_SERVER_KEYS = ("pid", "role", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest")
+_SERVER_KEYS = (
+    "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
+)  # fmt: skip
+_TAKING_OVER = ("promising", "claiming", "opening")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
@@ -165,6 +168,9 @@ def unreadiness(observed: Plain) -> str | None:
     missing = sorted({server["name"] for server in observed["servers"]} - in_sync(observed, active[0]))
     if missing:
         return f"not in sync: {', '.join(missing)}"
+    # A backup that has begun a takeover no longer acknowledges the primary, which will drop it from the in-sync set.
+    if candidates := [server["name"] for server in observed["servers"] if server["state"] in _TAKING_OVER]:
+        return f"trying to take over: {', '.join(candidates)}"
     elsewhere = [label(faculty) for faculty in observed["faculties"] if faculty["follows"] != active[0]["name"]]
     return f"do not follow {active[0]['name']} yet: {', '.join(elsewhere)}" if elsewhere else None
 

@@ -34,11 +34,11 @@ def test_a_slip_is_asked_about_or_noted(running: RunningCluster, term: str) -> N
 
     assert aulario(*words("Ingeniería Naval")).returncode == 0
     meant = at_terminal("y\nn\n", *words("ingenieria naval"))
-    assert "Ingeniería Naval is known" in meant.stderr
+    assert "the existing program Ingeniería Naval has a name similar" in meant.stderr
     assert "the program already has an identical request in this term" in meant.stderr
     assert (meant.returncode, json.loads(meant.stdout)["code"]) == (1, "REPEATED")
     script = aulario(*words("INGENIERÍA NAVAL"))
-    assert (script.returncode, "note: Ingeniería Naval is known" in script.stderr) == (0, True)
+    assert (script.returncode, "note: the existing program Ingeniería Naval" in script.stderr) == (0, True)
     other = aulario(*words("Ingeniería  naval", "--new"))
     assert (other.returncode, other.stderr) == (0, "")
 

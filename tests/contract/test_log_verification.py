@@ -305,7 +305,7 @@ def test_a_truncation_under_the_walk_is_no_damage(tmp_path: Path) -> None:
     truncating = "\n".join((
         "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
         "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
-        "input(); log.write(Write(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
+        "input(); log.write(LogWrite(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
     ))  # fmt: skip
     command = [sys.executable, "-c", truncating, str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as writer:

@@ -79,6 +79,7 @@ def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_
         ("server-a", {"active": False}, "0 active servers"),
         ("server-b", {"active": True}, "2 active servers"),
         ("server-a", {"in_sync": ["a"]}, "not in sync: b"),
+        ("server-b", {"state": "claiming"}, "trying to take over: b"),
         ("faculty-2", {"follows": "b"}, "do not follow a yet: faculty-2"),
         ("faculty-1", {"follows": None}, "do not follow a yet: faculty-1"),
         ("witness", {"kind": "server"}, "witness's port is in use by server of cluster 'c'"),

@@ -154,7 +154,7 @@ def test_terms_say_how_much_of_them_is_taken(cluster: Path) -> None:
 def test_what_is_not_there_is_said(cluster: Path) -> None:
     for options, sentence in (
         (("--term", "2025-3"), "there is no term 2025-3; up to this point the log has: 2025-2, 2026-1"),
-        (("--room", "B01-L99"), "there is no room B01-L99 in any term"),
+        (("--room", "B01-L99"), "there is no room B01-L99 in any term up to this point"),
     ):
         done = aulario("allocations", "--dir", cluster, *options)
         assert (done.returncode, done.stdout) == (2, "")
