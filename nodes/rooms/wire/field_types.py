@@ -1,0 +1,272 @@
+"""Validate and convert the values of the rooms protocol: counts, room ids, meeting times, reasons and room lists."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final, NamedTuple
+
+from es.name_validation import is_name
+from nodes.rooms.wire.fields import (
+    NAME,
+    NONEMPTY,
+    TEXT,
+    Field,
+    FieldError,
+    FieldType,
+    declare,
+    integer,
+    is_text,
+    or_null,
+    read,
+    value_that,
+    write,
+)
+from nodes.rooms.wire.messages import (
+    STATUSES,
+)
+from nodes.transport.encoding import DEPTH_MAX
+from projections.rooms.commands import (
+    Change,
+    DetailedReason,
+)
+from projections.rooms.domain.catalog import OwningFaculty, Room, kept_rooms, room_fault
+from projections.rooms.domain.limits import (
+    CHANGES_MAX,
+    HOLD_MS_MAX,
+    HOLD_MS_MIN,
+    ID_MAX,
+    LABELS_ASKED_MAX,
+    MEETINGS_MAX,
+    ROOMS_MAX,
+    ROOMS_PER_REQUEST_MAX,
+    TEXT_CHARS_MAX,
+    WEEK_TEXTS_MAX,
+)
+from projections.rooms.domain.meeting_times import (
+    HOURS_RULE,
+    WEEKS_RULE,
+    Hours,
+    Weeks,
+    hour_texts,
+    hours_of,
+    week_texts,
+    weeks_of,
+)
+
+ID: Final = integer(0, ID_MAX)
+ROOM_COUNT: Final = integer(0, ROOMS_PER_REQUEST_MAX)
+NUMBER: Final = integer(0, (1 << 63) - 1, "must be a non-negative integer")
+HOLD_MS: Final = integer(HOLD_MS_MIN, HOLD_MS_MAX)
+STATUS: Final = value_that("status", f"must be one of {', '.join(STATUSES)}", lambda value: value in STATUSES)
+
+
+def _read_rooms(value: Any) -> tuple[str, ...]:
+    if type(value) is list and len(value) <= ROOMS_MAX and _are_texts(value):
+        return tuple(value)
+    raise ValueError(f"must be a list of at most {ROOMS_MAX} room ids")
+
+
+def _are_rooms(value: Any) -> bool:
+    return type(value) is list and len(value) <= ROOMS_MAX and _are_texts(value)
+
+
+def _are_texts(values: Iterable[Any]) -> bool:
+    for value in values:  # noqa: SIM110 - a PROP may name 1 000 rooms, and `all` takes twice as long
+        if type(value) is not str or not 0 < len(value) <= TEXT_CHARS_MAX:
+            return False
+    return True
+
+
+def _read_labels(value: Any) -> tuple[str, ...]:
+    is_short = type(value) is list and len(value) <= LABELS_ASKED_MAX
+    if not is_short or not all(type(label) is str and is_name(label) for label in value):
+        raise ValueError(f"must be a list of at most {LABELS_ASKED_MAX} labels, printable and composed (Unicode NFC)")
+    return tuple(value)
+
+
+def _read_hours(value: Any) -> Hours:
+    if type(value) is not list or not all(type(text) is str for text in value):
+        raise ValueError(HOURS_RULE)
+    return hours_of(value)
+
+
+def _read_weeks(value: Any) -> Weeks:
+    if type(value) is not list or not all(type(text) is str for text in value):
+        raise ValueError(WEEKS_RULE)
+    return weeks_of(value)
+
+
+HOURS: Final = FieldType(_read_hours, hour_texts, words=f"up to {MEETINGS_MAX} texts such as `MO 08:00-09:50`")
+WEEKS: Final = FieldType(_read_weeks, week_texts, words=f"up to {WEEK_TEXTS_MAX} texts such as `1-7` or `9`")
+ROOM_IDS: Final = FieldType(_read_rooms, words="room ids")
+LABELS: Final = FieldType(_read_labels, words=f"up to {LABELS_ASKED_MAX} labels")
+OPTIONAL_NAME: Final = or_null(NAME)
+_ANSWERS: Final = {"ACCEPT": True, "REJECT": False}
+
+
+def _read_confirm(value: Any) -> bool:
+    if type(value) is str and value in _ANSWERS:
+        return _ANSWERS[value]
+    raise ValueError("must be ACCEPT or REJECT")
+
+
+CONFIRM: Final = FieldType(_read_confirm, {True: "ACCEPT", False: "REJECT"}.get)
+
+
+# --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)
+
+
+def _is_reason_value(value: Any) -> bool:
+    if type(value) is list:
+        return all(map(is_text, value))
+    return is_text(value) or (type(value) is int and 0 <= value < 1 << 63)
+
+
+def _read_reason_values(value: Any) -> dict[str, Any]:
+    if type(value) is dict and all(map(is_text, value)) and all(map(_is_reason_value, value.values())):
+        return value
+    raise ValueError("must be a map from names to strings, non-negative integers or lists of strings")
+
+
+class _ReasonFields(NamedTuple):
+    text: str | None
+    code: str | None
+    values: dict[str, Any] | None
+
+
+_REASON_FIELDS: Final = declare(
+    _ReasonFields, None,
+    Field("reason", "text", or_null(TEXT), None),
+    Field("motivo", "code", or_null(NONEMPTY), None),
+    Field("valores", "values", or_null(FieldType(_read_reason_values)), None),
+)  # fmt: skip
+
+
+def _read_reason(fields: Mapping[str, Any]) -> str | None:
+    text: str | None = fields.get("reason")
+    if "motivo" not in fields and "valores" not in fields and is_text(text):
+        return text  # fast path for denials, which can be most of the traffic
+    text, code, values = read(_REASON_FIELDS, {name: fields[name] for name in fields.keys() & _REASON_FIELDS.names})
+    return text if text is None or code is None else DetailedReason.of(text, code, values or {})
+
+
+def _write_reason(reason: str) -> dict[str, Any]:
+    if isinstance(reason, DetailedReason):
+        return {"reason": str(reason), "motivo": reason.code, "valores": dict(reason.values)}
+    return {"reason": reason}
+
+
+REASON: Final = FieldType(_read_reason, _write_reason)
+
+
+# --- The room list of an ABR, and the changes of a CAM or HEC
+
+_SEPARATOR: Final = "\t"
+
+
+def text_of(room: Room) -> str:
+    """Format a room as a tab-separated entry of an ABR. Its parts and reservations are sent in separate fields."""
+    return _SEPARATOR.join((room.id, room.kind, room.building, str(room.seats), *room.labels))
+
+
+class _ReservedRooms(NamedTuple):
+    """The rooms reserved for one faculty."""
+
+    faculty_id: int
+    faculty: str
+    rooms: tuple[str, ...]
+
+
+_RESERVED_ROOMS: Final = declare(
+    _ReservedRooms, None,
+    Field("faculty_id", "faculty_id", ID),
+    Field("facultad", "faculty", NAME),
+    Field("aulas", "rooms", ROOM_IDS),
+)  # fmt: skip
+
+
+def _read_reserved(value: Any) -> Mapping[str, set[OwningFaculty]]:
+    """Parse `reservadas` into a map from room id to the faculties for which the room is reserved."""
+    if type(value) is not list or len(value) > ROOMS_MAX or not all(type(entry) is dict for entry in value):
+        raise FieldError("reservadas", f"must be a list of at most {ROOMS_MAX} maps")
+    found: dict[str, set[OwningFaculty]] = {}
+    for number, entry in enumerate(value, start=1):
+        try:
+            faculty_id, faculty, rooms = read(_RESERVED_ROOMS, entry, DEPTH_MAX - 2)
+        except FieldError as fault:
+            raise FieldError("reservadas", f"faculty {number}: {' '.join(fault.args)}") from None
+        for room in rooms:
+            found.setdefault(room, set()).add(OwningFaculty(faculty_id, faculty))
+    return found
+
+
+def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
+    rooms, texts, joined = [], fields.get("aulas"), fields.get("unidas", {})
+    if type(texts) is not list or not 0 < len(texts) <= ROOMS_MAX or not _are_texts(texts):
+        rule = f"must be a list of 1 to {ROOMS_MAX} texts of at most {TEXT_CHARS_MAX} characters"
+        raise FieldError("aulas", rule if "aulas" in fields else "is missing")
+    if type(joined) is not dict or not _are_texts(joined) or not all(map(_are_rooms, joined.values())):
+        raise FieldError("unidas", "must be a map from room ids to lists of room ids")
+    reserved = _read_reserved(fields.get("reservadas", []))
+    for number, line in enumerate(texts, start=1):
+        room_id, *rest = line.split(_SEPARATOR)
+        if len(rest) < 3:
+            raise FieldError("aulas", f"room {number} needs id, kind, building and seats, separated by tabs")
+        kind, building, seats, *labels = rest
+        count = int(seats) if seats.isascii() and seats.isdigit() else -1
+        parts, kept_for = tuple(joined.get(room_id, ())), tuple(sorted(reserved.get(room_id, ())))
+        room = Room(room_id, kind, building, count, tuple(labels), parts, kept_for)
+        if fault := room_fault(room, seats):
+            raise FieldError("aulas", f"room {number}: {fault}")
+        rooms.append(room)
+    for name, by_room in (("unidas", joined), ("reservadas", reserved)):
+        if unknown := by_room.keys() - {room.id for room in rooms}:
+            raise FieldError(name, f"{min(unknown)} is not in aulas")
+    return tuple(rooms)
+
+
+def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
+    joined = {room.id: list(room.parts) for room in rooms if room.parts}
+    reserved = [
+        write(_RESERVED_ROOMS, _ReservedRooms(*faculty, tuple(rooms[position].id for position in positions)))
+        for faculty, positions in kept_rooms(rooms)
+    ]
+    more = {"unidas": joined, "reservadas": reserved}
+    return {"aulas": list(map(text_of, rooms)), **{name: value for name, value in more.items() if value}}
+
+
+ROOM_LIST: Final = FieldType(_read_room_list, _write_room_list)
+
+
+def _read_renamed(value: Any) -> tuple[tuple[str, str], ...]:
+    if type(value) is not dict or len(value) > ROOMS_MAX or not _are_texts((*value, *value.values())):
+        raise ValueError("must be a map from room ids to room ids")
+    return tuple(value.items())
+
+
+RENAMED_ROOMS: Final = FieldType(_read_renamed, dict)
+
+_CHANGE: Final = declare(
+    Change, None,
+    Field("faculty_id", "faculty_id", ID),
+    Field("transaccion", "transaction_id", NONEMPTY),
+    Field("de", "room", NONEMPTY),
+    Field("a", "to", TEXT, None),
+)  # fmt: skip
+
+
+def _read_changes(value: Any) -> tuple[Change, ...]:
+    if type(value) is not list or len(value) > CHANGES_MAX:
+        raise ValueError(f"must be a list of at most {CHANGES_MAX} changes")
+    changes = []
+    for number, entry in enumerate(value, start=1):
+        if type(entry) is not dict:
+            raise ValueError(f"change {number} must be a map")
+        try:
+            changes.append(read(_CHANGE, entry, DEPTH_MAX - 2))
+        except FieldError as fault:
+            raise ValueError(f"change {number}: {' '.join(fault.args)}") from None
+    return tuple(changes)
+
+
+CHANGES: Final = FieldType(_read_changes, lambda changes: [write(_CHANGE, change) for change in changes])

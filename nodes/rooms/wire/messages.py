@@ -1,0 +1,190 @@
+"""The message types and result statuses of the rooms protocol.
+
+SOL, ACK and PROP use `Reserve`, `Answer` and `Proposal` from `projections.rooms.commands`. The wire fields of every
+message are declared in `nodes.rooms.wire.schema`.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple, TypeAlias
+
+from projections.rooms.commands import (
+    ACCEPTED,
+    BAD_FIELD,
+    CANCELED,
+    DENIED,
+    INVALID,
+    UNAVAILABLE,
+    Answer,
+    Change,
+    Proposal,
+    Reserve,
+)
+from projections.rooms.decisions.validation import spoken
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.limits import (
+    TEXT_CHARS_MAX,
+)
+from projections.rooms.domain.requirements import Requirements
+
+UNKNOWN: Final = "UNKNOWN"
+STATUSES: Final = (ACCEPTED, DENIED, CANCELED, INVALID, UNAVAILABLE, UNKNOWN)
+"""All values of a RES's status."""
+
+SERVER_STATUSES: Final = STATUSES[:-1]
+"""The statuses that a server can send. Only faculties send UNKNOWN."""
+
+NOT_ACTIVE: Final = "NOT_ACTIVE"
+"""The code of UNAVAILABLE from a server that is not the active primary."""
+
+FORBIDDEN: Final = "FORBIDDEN"
+"""The code of INVALID for a request that the client's key is not authorized to make."""
+
+
+class ProgramRequest(NamedTuple):
+    """A program's request to its faculty.
+
+    If `term` is None, the faculty uses its configured term. If `transaction_id` is None, the faculty generates one.
+    """
+
+    program: str
+    classrooms: int
+    labs: int
+    term: str | None = None
+    transaction_id: str | None = None
+    partial: bool = False
+    fit: Requirements | None = None
+    checks: bool = False
+
+
+class Receipt(NamedTuple):
+    """Identifies the event behind a result.
+
+    `hash` is the hex SHA-256 of its batch, and `copies` the number of nodes that store it.
+    """
+
+    epoch: int
+    seq: int
+    hash: str
+    copies: int
+
+
+class Res(NamedTuple):
+    """RES: the result of a transaction, as sent to clients.
+
+    The first seven and the last three fields are those of `Result`. `receipt` is set if the result was logged, which is
+    always the case for ACCEPTED. With NOT_ACTIVE, `active` is the endpoint of the active server, if known. If `reason`
+    is a `DetailedReason`, its code and values are sent as `motivo` and `valores`.
+    """
+
+    transaction_id: str
+    status: str
+    code: str | None = None
+    reason: str | None = None
+    classrooms: tuple[str, ...] = ()
+    labs: tuple[str, ...] = ()
+    mobile: tuple[str, ...] = ()
+    receipt: Receipt | None = None
+    active: str | None = None
+    fit: Requirements | None = None
+    now: tuple[str, ...] | None = None
+    known: str | None = None
+
+
+class ReleaseRequest(NamedTuple):
+    """LIB: release the confirmed rooms of a transaction (A12). The sender is identified by the connection's key."""
+
+    transaction_id: str
+    faculty_id: int
+    reason: str
+
+
+class CloseRequest(NamedTuple):
+    """CIE: close a term (A10). The transaction id only matches the reply to the request, and is not stored."""
+
+    transaction_id: str
+    term: str
+
+
+class TermClosedReply(NamedTuple):
+    """CER: the reply to a successful CIE, with the counts of `TermResult` and the receipt of its event."""
+
+    transaction_id: str
+    term: str
+    classrooms: int
+    labs: int
+    holds: int
+    receipt: Receipt
+
+
+class OpenRequest(NamedTuple):
+    """ABR: open a term with these rooms, or replace the rooms of an open term.
+
+    `renamed` holds (old id, new id) for each renamed room. The transaction id is stored until the term is closed.
+    """
+
+    transaction_id: str
+    term: str
+    rooms: tuple[Room, ...]
+    renamed: tuple[tuple[str, str], ...] = ()
+
+
+class CorrectRequest(NamedTuple):
+    """CAM: move, release, close or reopen rooms of a term (`projections.rooms.commands.Correct`).
+
+    The transaction id is stored until the term is closed.
+    """
+
+    transaction_id: str
+    term: str
+    reason: str
+    closes: tuple[str, ...] = ()
+    reopens: tuple[str, ...] = ()
+    changes: tuple[Change, ...] = ()
+
+
+class TermChangeReply(NamedTuple):
+    """HEC: the reply to a successful ABR or CAM.
+
+    `changes` names the room actually assigned for each change. `receipt` is None if nothing had to change.
+    """
+
+    transaction_id: str
+    term: str
+    receipt: Receipt | None
+    changes: tuple[Change, ...] = ()
+
+
+class InvalidMessage(NamedTuple):
+    """A malformed message with a readable transaction id. `field` is the wire name of the invalid field."""
+
+    transaction_id: str
+    field: str
+    reason: str
+
+    def as_res(self) -> Res:
+        """Return the BAD_FIELD reply. The reason is truncated, because the field's name alone may fill it."""
+        return Res(self.transaction_id, INVALID, BAD_FIELD, f"{spoken(self.field)}: {self.reason}"[:TEXT_CHARS_MAX])
+
+
+class DroppedMessage(NamedTuple):
+    """A malformed message without a readable transaction id. `why` is the metric label under which it is counted."""
+
+    why: str
+
+    def as_res(self) -> Res:
+        """Return a BAD_FIELD reply with an empty transaction id. Without a reply, a REQ client would block forever."""
+        unnamed = self.why == "no_transaction_id"
+        rule = f"transaction_id: must be text of 1 to {TEXT_CHARS_MAX} characters"
+        return Res("", INVALID, BAD_FIELD, rule if unnamed else f"message: {self.why.replace('_', ' ')}")
+
+
+DROPPED_WHYS: Final = ("not_a_map", "no_transaction_id")
+"""The values of `DroppedMessage.why` for a single message. A whole payload can also be dropped with one of
+UNREADABLE_WHYS.
+"""
+
+Malformed: TypeAlias = InvalidMessage | DroppedMessage
+ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | CloseRequest | OpenRequest | CorrectRequest
+RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
+AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest
