@@ -1,4 +1,4 @@
-"""Immutable cluster configuration, with defaults and consistency checks.
+"""Immutable cluster configuration and its consistency checks.
 
 `nodes.config.file` loads these values from `aulario.toml` and writes them back. Endpoints are ZeroMQ addresses
 (`tcp://127.0.0.1:5555`), HTTP endpoints are URLs, and `data` is an absolute directory path.
@@ -10,8 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
 from pathlib import Path
-from string import ascii_lowercase
-from typing import NamedTuple, TypeAlias
+from typing import TypeAlias
 from urllib.parse import urlsplit
 
 from es.errors import EsError
@@ -19,11 +18,6 @@ from es.limits import MEMBERS_MAX
 from es.replication.timing import ORDERS, IntervalConstraint
 from nodes.config.engine import EngineConfig
 from nodes.config.web import WebConfig
-
-HOST = "127.0.0.1"
-PORT_MAX = 65_535
-BASE_PORTS = 200
-"""A cluster with a base port uses only ports from base to base + 199."""
 
 MILLISECONDS_MAX = 3_600_000
 LIMIT_MAX = 1_000_000_000
@@ -50,14 +44,6 @@ ROOMS, CHAT = "rooms", "chat"
 APPLICATIONS = (ROOMS, CHAT)
 WORKERS_FOR = ("lbb", "all")
 SERVERS_MIN = 2
-
-_FACULTY_HTTP_OFFSETS = (*range(30, 100), *range(2, 10), *range(12, 20), 100)
-"""Offsets of the faculties' HTTP ports from the base port.
-
-They avoid the ports of the servers and the witness, and the faculties' own endpoints at base + 100 + id.
-"""
-
-FACULTIES_WITH_BASE_MAX = len(_FACULTY_HTTP_OFFSETS)
 
 TIMING_ORDERS = (*ORDERS, IntervalConstraint("retry", "answer"))
 """Pairs of timing settings in which the first must be shorter than the second (or equal, where allowed)."""
@@ -349,147 +335,9 @@ def _is_loopback(address: str) -> bool:
         return False
 
 
-class FacultyName(NamedTuple):
-    """A faculty's name, and its program names by id or code."""
-
-    name: str
-    programs: Programs
-
-
 def http_address(url: str) -> tuple[str, int]:
     """Split a configured HTTP endpoint into (host, port)."""
     parts = urlsplit(url)
     assert parts.hostname is not None, f"{url} should have been validated on load"
     assert parts.port is not None, f"{url} should have been validated on load"
     return parts.hostname, parts.port
-
-
-def _tcp(port: int) -> str:
-    return f"tcp://{HOST}:{port}"
-
-
-def _http(port: int) -> str:
-    return f"http://{HOST}:{port}"
-
-
-def default_server(index: int, name: str, directory: Path, base_port: int | None = None) -> ServerConfig:
-    """Return the default configuration of the server at `index` (from 0) on this host.
-
-    Its ports are the standard ones plus 10 per index, or are derived from `base_port`.
-    """
-    if base_port is None:
-        requests, heartbeats, batches, beacons, repair, http = (
-            port + 10 * index for port in (5555, 7000, 5556, 5557, 5558, 9600)
-        )
-    elif index < SERVERS_MIN:
-        requests, heartbeats, batches, beacons, repair, http = (
-            base_port + offset + index for offset in (0, 10, 20, 22, 24, 27)
-        )
-    else:  # six consecutive ports, counting down from the web port; they overlap those of the highest faculty ids
-        first = base_port + BASE_PORTS - 2 - 6 * (index - 1)
-        requests, heartbeats, batches, beacons, repair, http = range(first, first + 6)
-    return ServerConfig(
-        name=name,
-        requests=_tcp(requests),
-        heartbeats=_tcp(heartbeats),
-        batches=_tcp(batches),
-        beacons=_tcp(beacons),
-        repair=_tcp(repair),
-        http=_http(http),
-        data=directory / f"server-{name}",
-    )
-
-
-def default_witness(directory: Path, base_port: int | None = None) -> WitnessConfig:
-    """Return the default configuration of the witness on this host."""
-    port, http = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
-    return WitnessConfig(_tcp(port), _http(http), directory / "witness")
-
-
-def default_faculty(
-    faculty_id: int,
-    directory: Path,
-    base_port: int | None = None,
-    pattern: str | None = None,
-    known: FacultyName | None = None,
-    places: tuple[str, str] | None = None,
-) -> FacultyConfig:
-    """Return the default configuration of a faculty on this host.
-
-    `places` overrides its (endpoint, HTTP endpoint). Raises ConfigError if `places` is omitted and the id has no
-    default ports.
-    """
-    known = known or FacultyName(f"Facultad {faculty_id}", {})
-    endpoint, http = places or _default_endpoints(faculty_id, base_port)
-    return FacultyConfig(
-        id=faculty_id,
-        name=known.name,
-        pattern=pattern_of(faculty_id, pattern or BOTH),
-        endpoint=endpoint,
-        http=http,
-        data=directory / f"faculty-{faculty_id}",
-        programs=known.programs,
-    )
-
-
-def pattern_of(faculty_id: int, wanted: str) -> str:
-    """Return a faculty's pattern, given the cluster-wide choice `wanted`: one of PATTERNS, or BOTH."""
-    return PATTERNS[(faculty_id - 1) % 2] if wanted == BOTH else wanted
-
-
-def _default_endpoints(faculty_id: int, base_port: int | None) -> tuple[str, str]:
-    if base_port is None:
-        if faculty_id > FACULTIES_MAX:
-            raise ConfigError("faculties", f"ids over {FACULTIES_MAX} have no default ports")
-        return _tcp(6000 + faculty_id - 1), _http(9700 + faculty_id - 1)
-    if faculty_id > FACULTIES_WITH_BASE_MAX:
-        raise ConfigError(
-            "faculties",
-            f"faculty {faculty_id} does not fit the {BASE_PORTS} ports from {base_port}: ids go up to "
-            f"{FACULTIES_WITH_BASE_MAX}, because each faculty needs one port for its programs and one for HTTP",
-        )
-    return _tcp(base_port + 100 + faculty_id), _http(base_port + _FACULTY_HTTP_OFFSETS[faculty_id - 1])
-
-
-def one_host(
-    directory: Path,
-    *,
-    cluster_id: str,
-    faculties: int = 10,
-    base_port: int | None = None,
-    pattern: str | None = None,
-    timing: TimingConfig | None = None,
-    names: Mapping[int, FacultyName] | None = None,
-    servers: int = SERVERS_MIN,
-) -> ClusterConfig:
-    """Return a configuration for a cluster on this machine: servers `a`, `b` …, the witness and faculties 1 … n.
-
-    All data directories are under `directory`. Raises ConfigError if the ports do not fit.
-    """
-    if not 0 <= faculties <= FACULTIES_MAX:
-        raise ConfigError("faculties", f"must be between 0 and {FACULTIES_MAX}, not {faculties}")
-    if base_port is not None:
-        check_base_port(base_port)
-    names = names or {}
-    return ClusterConfig(
-        cluster_id=cluster_id,
-        term="2025-2",
-        security=DEFAULT_SECURITY,
-        keys=directory / "keys",
-        preferred="a",
-        timing=timing or PROFILES["default"],
-        servers=tuple(
-            default_server(i, name, directory, base_port) for i, name in enumerate(ascii_lowercase[:servers])
-        ),
-        witness=default_witness(directory, base_port),
-        faculties=tuple(
-            default_faculty(i, directory, base_port, pattern, names.get(i)) for i in range(1, faculties + 1)
-        ),
-        base_port=base_port,
-    )
-
-
-def check_base_port(base_port: int) -> None:
-    """Raise ConfigError unless all ports from `base_port` to `base_port` + 199 are valid."""
-    if not 1 <= base_port <= PORT_MAX + 1 - BASE_PORTS:
-        raise ConfigError("base_port", f"must be between 1 and {PORT_MAX + 1 - BASE_PORTS}, not {base_port}")
