@@ -203,10 +203,6 @@ def _zmq(means: str) -> ConfigKey:
     return ConfigKey(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", means)
 
 
-def _http(means: str) -> ConfigKey:
-    return ConfigKey(_endpoint("http", f"http://{HOST}:9600"), "`http://HOST:PORT`", means)
-
-
 def _time(means: str) -> ConfigKey:
     return ConfigKey(_milliseconds, f"1 to {MILLISECONDS_MAX}", means)
 
@@ -215,7 +211,11 @@ def _limit(means: str) -> ConfigKey:
     return ConfigKey(_integer, f"1 to {LIMIT_MAX}", means)
 
 
-_HTTP = _http("metrics, health and status; plain HTTP without a password")
+_HTTP = ConfigKey(
+    _endpoint("http", f"http://{HOST}:9600"),
+    "`http://HOST:PORT`",
+    "metrics, health and status; plain HTTP without a password",
+)
 TOP_SCALARS: Mapping[str, ConfigKey] = {
     "cluster_id": ConfigKey(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
     "term": ConfigKey(_string, _TEXT, "the default term, for requests that do not name one"),

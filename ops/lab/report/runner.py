@@ -68,7 +68,12 @@ def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
             began=began.isoformat(timespec="seconds"),
             seconds=round(time.monotonic() - began_s, 1),
             repeat=plan.repeat,
-            host=_host(),
+            host={
+                "cores": len(os.sched_getaffinity(0)),
+                "machine": platform.machine(),
+                "kernel": platform.release(),
+                "python": platform.python_version(),
+            },
             settings=_settings(config),
             rounds=measured.rounds,
             strike=measured.strike,
@@ -148,15 +153,6 @@ def _cp9(stage: LoadDriver, steps: list[ConcurrencyStep]) -> AcceptanceResult:
     return AcceptanceResult("CP9", alive and answered == len(asked), "observed_CP9",
                 {"in_flight": max(step.in_flight for step in steps), "answered": answered, "requests": len(asked),
                  "p99": round(worst_ms), "alive": alive})  # fmt: skip
-
-
-def _host() -> dict[str, Any]:
-    return {
-        "cores": len(os.sched_getaffinity(0)),
-        "machine": platform.machine(),
-        "kernel": platform.release(),
-        "python": platform.python_version(),
-    }
 
 
 def _settings(config: ClusterConfig) -> dict[str, Any]:

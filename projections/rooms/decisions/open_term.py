@@ -68,7 +68,10 @@ def open_term(state: Inventory, settings: DecisionSettings, command: OpenTerm) -
             return ReadResult(done)
         changed = list(_affected_allocations(state, term, catalog))
         if term.catalog.is_sample:
-            released = [_released(allocation, actor) for allocation, _ in changed]
+            released = [
+                event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
+                for allocation, _ in changed
+            ]
             if (obstacle := _sample_refusal(state, term, changed, released)) is not None:
                 return Refused(Result(transaction_id, commands.UNAVAILABLE, *obstacle))
         elif changed:
@@ -123,10 +126,6 @@ def _sample_refusal(
     if len(msgpack.packb(released)) > _RELEASED_BYTES_MAX:
         return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None
-
-
-def _released(allocation: CurrentAllocation, operator: str) -> Event:
-    return event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), operator, allocation.request_id)
 
 
 def _program(state: Inventory, allocation: CurrentAllocation) -> str:
