@@ -21,14 +21,9 @@ from nodes.rooms.wire.fields import (
     value_that,
     write,
 )
-from nodes.rooms.wire.messages import (
-    STATUSES,
-)
+from nodes.rooms.wire.messages import STATUSES
 from nodes.transport.encoding import DEPTH_MAX
-from projections.rooms.commands import (
-    Change,
-    DetailedReason,
-)
+from projections.rooms.commands import Change, DetailedReason
 from projections.rooms.domain.catalog import OwningFaculty, Room, kept_rooms, room_fault
 from projections.rooms.domain.limits import (
     CHANGES_MAX,

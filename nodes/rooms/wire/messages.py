@@ -22,9 +22,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions.validation import spoken
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.limits import (
-    TEXT_CHARS_MAX,
-)
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.requirements import Requirements
 
 UNKNOWN: Final = "UNKNOWN"
