@@ -526,7 +526,7 @@ SPLIT: Final = {
     "ops.rooms.use": ("ops.rooms.services.exports",),
     "projections.rooms.allocations": ("projections.rooms.queries.exported_allocations",),
 }
-"""For an old module that was split, the modules that hold its other parts."""
+"""For an old module that was split, the modules besides its `MOVED` target that now hold its definitions."""
 
 RENAMED: Final[dict[str, dict[str, str]]] = {
     "es.codec": {"Entry": "LogEntry", "Stamp": "BatchStamp"},

@@ -1,3 +1,3 @@
 """The `aulario` command-line tool and web interface."""
 
-import es  # noqa: F401 - it finds modules by their old paths (es.old_paths)
+import es  # noqa: F401 - keeps old import paths working (es.old_paths)

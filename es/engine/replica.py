@@ -151,7 +151,7 @@ class EngineReplica(Replica):
         try:
             following.on_batches(answer, now.boot_us)
         except RemoteProtocolError as error:
-            self._halt("HISTORY_DIVERGED", f"after event {node.commit_seq} the engine's log is none: {error}")
+            self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
             return
         is_vacant = following.lacks_primary(now.boot_us, self._patience_us) and not self._awaits_heir(now)
         if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):

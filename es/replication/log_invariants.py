@@ -52,10 +52,10 @@ def _check_entry(batch: Batch, entry: LogEntry, *, begins: bool) -> Iterator[Bro
     seq = batch.first_seq + entry.offset
     starts = entry.application == events.APPLICATION and entry.type == EpochStarted.__name__
     if starts != begins:
-        problem = "begins without saying who leads it" if begins else "begins a second time"
+        problem = "does not begin with an EpochStarted event" if begins else "has a second EpochStarted event"
         yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} {problem}")
     elif starts:
         started = events.read(entry)
         assert isinstance(started, EpochStarted)
         if started.primary not in started.in_sync:
-            yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} is led by {started.primary}, which is not in sync")
+            yield BrokenRule(seq, "epoch", f"the primary of epoch {batch.epoch}, {started.primary}, is not in sync")

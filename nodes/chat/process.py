@@ -45,7 +45,7 @@ def application(config: ClusterConfig, own: ServerConfig) -> Application:
 def run_part(config: ClusterConfig, name: str) -> None:
     """Run the named binder, lock service or store until SIGTERM or SIGINT.
 
-    Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or Replaced.
+    Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or LockServiceReplaced.
     """
     own = config.part(name)
     who = principals.part(name)

@@ -58,7 +58,7 @@ class Login(NamedTuple):
     `again` marks a reconnection by a user who never logged out, as after a manager failover.
 
     `shown` maps each group to the number of the last message that the client has shown, and may be empty. If it is
-    present, the client is told its groups and how many messages it missed. With `counts`, the client receives online
+    present, the client receives its groups and the number of messages it missed. With `counts`, it receives online
     counts for large groups instead of individual arrivals and departures.
     """
 

@@ -1,4 +1,4 @@
-"""A server's connection to the JetStreamLink stream that stores its log, and through NATS to the other servers.
+"""A server's connection to the JetStream stream that stores its log, and through NATS to the other servers.
 
 It replaces `nodes.replication.peer_links.PeerLinks` and implements the engine protocol described in
 `es.engine.replica`. The NATS client runs in a background thread.

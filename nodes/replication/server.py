@@ -1,8 +1,8 @@
 """The server process, which acts as primary or backup as the protocol decides.
 
-    other servers, witness ──── Links ──┐                        ┌─→ LogWriter   write to disk
-    clients ── ClientSockets ──── Front ──┼─→ Replica ─→ effects ──┼─→ Links       send to peers
-    the disk ────────────── LogWriter ──┘                        └─→ Front       answer clients
+    other servers, witness ─── PeerLinks ──┐                        ┌─→ LogWriter   write to disk
+    clients ── ClientSockets ── frontend ──┼─→ Replica ─→ effects ──┼─→ PeerLinks   send to peers
+    the disk ───────────────── LogWriter ──┘                        └─→ frontend    answer clients
 
 The replica (es.replication.replica) makes all decisions and does no I/O. `Server` feeds it inputs and carries out the
 effects that it returns. The application (nodes.replication.application) defines the events and the client protocol.

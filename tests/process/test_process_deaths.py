@@ -150,7 +150,7 @@ def test_a_faculty_that_is_told_to_end_answers_the_programs_that_wait(
     wait_for(lambda: (fetch_status(faculty["http"]) or {})["in_flight"], "the program waits")
     healed.kill(faculty["pid"], signal.SIGTERM)
     (res,) = program.answers()
-    assert (res["status"], "ask again" in res["reason"]) == ("UNKNOWN", True)
+    assert (res["status"], "retry with" in res["reason"]) == ("UNKNOWN", True)
     wait_for(lambda: healed.faculty(pattern)["pid"] != faculty["pid"], "it is started again")
 
 

@@ -31,13 +31,13 @@ def load_name(load: Plain) -> str:
 
 
 def load_title(load: Plain, words: Words) -> str:
-    """Return a load's column title in ReportTable 3."""
+    """Return a load's column title in Table 3."""
     asks = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
     return f"{words[load['pattern']]}: {asks}"
 
 
 def table3(figures: Plain, words: Words) -> ReportTable:
-    """Build ReportTable 3 (CP7): the rows that the specification requires, in its order, followed by additional ones.
+    """Build Table 3 (CP7): the rows that the specification requires, in its order, followed by additional ones.
     """
     loads = figures["loads"]
     rows = [

@@ -156,7 +156,7 @@ class WebSocketSession:
     async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
         """Return a MISSED frame per group, with the missed messages and how many of them others wrote.
 
-        Later frames wait for these, so that a page closed before it receives them is told of the same messages again.
+        Later frames wait for these, so that if the page closes first, the same messages are reported again.
         """
         numbers: Mapping[str, Sequence[int]] = frame["numbers"]
         found = await asyncio.gather(*(self._stored.read(group, wanted) for group, wanted in numbers.items()))

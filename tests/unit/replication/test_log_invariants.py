@@ -33,10 +33,10 @@ def test_a_sound_history_breaks_nothing() -> None:
 @pytest.mark.parametrize(
     ("batches", "rule", "seq", "sentence"),
     [
-        (((1, (started(),)), (2, (CREDIT,))), "epoch", 2, "epoch 2 begins without saying who leads it"),
-        (((1, (started(),)), (1, (CREDIT, started("b")))), "epoch", 3, "epoch 1 begins a second time"),
-        (((1, (started(),)), (1, (started("b"),))), "epoch", 2, "epoch 1 begins a second time"),
-        (((1, (started("a", ("b",)),)),), "epoch", 1, "epoch 1 is led by a, which is not in sync"),
+        (((1, (started(),)), (2, (CREDIT,))), "epoch", 2, "epoch 2 does not begin with an EpochStarted event"),
+        (((1, (started(),)), (1, (CREDIT, started("b")))), "epoch", 3, "epoch 1 has a second EpochStarted event"),
+        (((1, (started(),)), (1, (started("b"),))), "epoch", 2, "epoch 1 has a second EpochStarted event"),
+        (((1, (started("a", ("b",)),)),), "epoch", 1, "the primary of epoch 1, a, is not in sync"),
         (((2, (started(),)), (1, (started(),))), "chain", 2, "the epoch decreases from 2 to 1 at seq 2"),
     ],
 )

@@ -43,7 +43,7 @@ def test_a_result_in_lines(copies: int, shown: str) -> None:
 
 def test_an_unknown_outcome_names_the_command_that_asks_again() -> None:
     """Here the faculty itself does not know it."""
-    unknown = Res("t1", "UNKNOWN", None, "no definite result within 10000 ms; ask again with this id")
+    unknown = Res("t1", "UNKNOWN", None, "no definite result within 10000 ms; retry with the same transaction id")
     first, second, *rest = _lines(unknown, 10_003.2, AGAIN, "--dir d")
     assert (first, second) == (f"UNKNOWN in 10003.2 ms: {unknown.reason}", "transaction  t1")
     assert AGAIN in rest[0]

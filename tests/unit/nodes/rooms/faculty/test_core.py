@@ -684,7 +684,7 @@ def test_of_who_is_not_followed_nothing_is_said(faculty: Faculty) -> None:
     faculty.core.unreached = {"b": [ENDPOINTS["b"]]}
     faculty.ask()
     [reason] = reasons(faculty.pass_ms(ANSWER_MS))
-    assert reason == f"no definite result within {ANSWER_MS} ms; ask again with this id"
+    assert reason == f"no definite result within {ANSWER_MS} ms; retry with the same transaction id"
 
 
 def test_a_program_that_is_known_under_another_spelling_is_named_if_that_is_asked_for() -> None:
