@@ -1,6 +1,6 @@
 """Queue a faculty's messages to the servers and assign them to connections, for both patterns (A4).
 
-These classes implement `Uplink` without I/O. Subclasses add sockets (async_pattern, lbb_pattern) or the simulator's
+These classes implement `Uplink` without I/O. Subclasses add sockets (async_pattern, broker_pattern) or the simulator's
 virtual network.
 """
 
