@@ -17,48 +17,48 @@ from ops.terminal.lazy_group import LazyGroup
 from ops.terminal.streams import ready_streams
 
 
-class _Verb(NamedTuple):
+class _LazyCommand(NamedTuple):
     place: str
     summary: str
 
 
 VERBS = {
-    "allocations": _Verb("ops.rooms.allocations:allocations", "Show the rooms allocated to each program."),
-    "audit": _Verb("ops.log.audit:audit", "Check the logs for rule violations."),
-    "backup": _Verb("ops.cluster.backup:backup", "Make a verified backup of a running or stopped cluster."),
-    "chat": _Verb("ops.chat.command:chat", "Send group messages and manage group membership."),
-    "config": _Verb("ops.cluster.configuration:config", "Show or validate a configuration."),
-    "demo": _Verb("ops.lab.demo:demo", "Run the reference load on a cluster and print a summary."),
-    "drill": _Verb("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
-    "engine": _Verb("ops.cluster.engine:engine", "Store the log in a NATS JetStream stream."),
-    "explain": _Verb("ops.rooms.explain:explain", "Explain the result of a request."),
-    "faculty": _Verb("ops.cluster.process_commands:faculty", "Run one faculty."),
-    "init": _Verb("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
-    "keys": _Verb("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
-    "log": _Verb("ops.log.command:log", "Read a node's event log."),
-    "program": _Verb("ops.rooms.program_list:program", "Show each program's requests and rooms."),
-    "prometheus": _Verb("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
-    "release": _Verb("ops.rooms.release_and_close:release", "Release the rooms of a confirmed transaction."),
-    "replace-witness": _Verb(
+    "allocations": _LazyCommand("ops.rooms.allocations:allocations", "Show the rooms allocated to each program."),
+    "audit": _LazyCommand("ops.log.audit:audit", "Check the logs for rule violations."),
+    "backup": _LazyCommand("ops.cluster.backup:backup", "Make a verified backup of a running or stopped cluster."),
+    "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
+    "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
+    "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load on a cluster and print a summary."),
+    "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
+    "engine": _LazyCommand("ops.cluster.engine:engine", "Store the log in a NATS JetStream stream."),
+    "explain": _LazyCommand("ops.rooms.explain:explain", "Explain the result of a request."),
+    "faculty": _LazyCommand("ops.cluster.process_commands:faculty", "Run one faculty."),
+    "init": _LazyCommand("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
+    "keys": _LazyCommand("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
+    "log": _LazyCommand("ops.log.command:log", "Read a node's event log."),
+    "program": _LazyCommand("ops.rooms.program_list:program", "Show each program's requests and rooms."),
+    "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
+    "release": _LazyCommand("ops.rooms.release_and_close:release", "Release the rooms of a confirmed transaction."),
+    "replace-witness": _LazyCommand(
         "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),
-    "replay": _Verb("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
-    "report": _Verb("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
-    "request": _Verb("ops.rooms.request:request", "Request rooms for a program, or from a file."),
-    "restore": _Verb("ops.cluster.backup:restore", "Create a new cluster from a backup."),
-    "room": _Verb("ops.rooms.room_group:room", "List, move and close rooms; validate room files."),
-    "server": _Verb("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
-    "sim": _Verb("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
-    "status": _Verb("ops.cluster.status:status", "Show the status of every process of a cluster."),
-    "switchover": _Verb("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
-    "term": _Verb("ops.rooms.term_group:term", "List, open and close terms."),
-    "up": _Verb("ops.cluster.up:up", "Run a whole cluster until it is stopped."),
-    "web": _Verb("ops.web.command:web", "Serve a cluster's web interface."),
-    "witness": _Verb("ops.cluster.process_commands:witness", "Run the witness."),
+    "replay": _LazyCommand("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
+    "report": _LazyCommand("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
+    "request": _LazyCommand("ops.rooms.request:request", "Request rooms for a program, or from a file."),
+    "restore": _LazyCommand("ops.cluster.backup:restore", "Create a new cluster from a backup."),
+    "room": _LazyCommand("ops.rooms.room_group:room", "List, move and close rooms; validate room files."),
+    "server": _LazyCommand("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
+    "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
+    "status": _LazyCommand("ops.cluster.status:status", "Show the status of every process of a cluster."),
+    "switchover": _LazyCommand("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
+    "term": _LazyCommand("ops.rooms.term_group:term", "List, open and close terms."),
+    "up": _LazyCommand("ops.cluster.up:up", "Run a whole cluster until it is stopped."),
+    "web": _LazyCommand("ops.web.command:web", "Serve a cluster's web interface."),
+    "witness": _LazyCommand("ops.cluster.process_commands:witness", "Run the witness."),
 }
 
 
-class _Aulario(LazyGroup):
+class _RootCommandGroup(LazyGroup):
     """The top-level group, which lists its subcommands without importing them."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -74,7 +74,7 @@ def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> 
         context.exit()
 
 
-@click.group(cls=_Aulario, lazy={name: verb.place for name, verb in VERBS.items()},
+@click.group(cls=_RootCommandGroup, lazy={name: verb.place for name, verb in VERBS.items()},
              context_settings={"help_option_names": ["-h", "--help"]})  # fmt: skip
 @click.option("--version", is_flag=True, expose_value=False, is_eager=True, callback=_print_version,
               help="Show the version and exit.")  # fmt: skip

@@ -15,7 +15,7 @@ from es.replication.effects import PublishFrame
 from es.replication.messages import ENGINE, Ack, Batches, Beacon, Fetch, Frame
 
 
-class EngineBackup(BackupRole):
+class ExternalLogBackup(BackupRole):
     """A backup that fetches batches from the engine instead of from the primary.
 
     Every event in the engine is committed, so each fetch starts at the local commit point. Every fetch is eventually

@@ -12,7 +12,7 @@ from es.replication.messages import ENGINE
 from es.replication.primary import PendingRead, PrimaryRole
 
 
-class EnginePrimary(PrimaryRole):
+class ExternalLogPrimary(PrimaryRole):
     """A primary that commits a batch once both its own disk and the engine have stored it.
 
     The engine stores each batch on `engine_copies` disks. The first batch of an epoch is the server's claim to be

@@ -25,8 +25,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from es.engine.backup import EngineBackup
-from es.engine.primary import EnginePrimary
+from es.engine.backup import ExternalLogBackup
+from es.engine.primary import ExternalLogPrimary
 from es.errors import RemoteProtocolError
 from es.log.base import EventLog
 from es.machine import Machine
@@ -45,7 +45,7 @@ FORGOTTEN: Final = (
 )
 
 
-class EngineReplica(Replica):
+class ExternalLogReplica(Replica):
     """A replica that uses an engine, instead of a witness and backups, for commits and failover.
 
     If several servers detect that there is no primary, the one with the lowest `rank` tries to take over first.
@@ -53,8 +53,8 @@ class EngineReplica(Replica):
     reason why the engine is not responding, or to None.
     """
 
-    _follows_by = EngineBackup
-    following: EngineBackup | None
+    _follows_by = ExternalLogBackup
+    following: ExternalLogBackup | None
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class EngineReplica(Replica):
         copies: int,
     ) -> None:
         super().__init__(log, machines, timing, now, begin)
-        self._leads_by = partial(EnginePrimary, copies)
+        self._leads_by = partial(ExternalLogPrimary, copies)
         self.node.register = None  # it may come from a witness, or from a claim that failed
         self.trouble: str | None = None
         self._confirmed_seq = 1
@@ -142,11 +142,11 @@ class EngineReplica(Replica):
             self._follow(now)
         if register != node.register:
             self._adopt(register, now)
-            self.following = EngineBackup(node, now.boot_us)
+            self.following = ExternalLogBackup(node, now.boot_us)
         if self.following is not None:
             self.following.on_beacon(beacon, now.boot_us)
 
-    def _on_batches(self, following: EngineBackup, answer: Batches, now: ClockReading) -> None:
+    def _on_batches(self, following: ExternalLogBackup, answer: Batches, now: ClockReading) -> None:
         node = self.node
         try:
             following.on_batches(answer, now.boot_us)
@@ -159,7 +159,7 @@ class EngineReplica(Replica):
 
     # -- failover and handover
 
-    def _claim_next(self, following: EngineBackup, now: ClockReading) -> None:
+    def _claim_next(self, following: ExternalLogBackup, now: ClockReading) -> None:
         """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
         if following.primary is None:
@@ -186,7 +186,7 @@ class EngineReplica(Replica):
         self._move("another epoch began")
         self.leading = None
         self.node.drop_speculation()
-        self.following = EngineBackup(self.node, now.boot_us)
+        self.following = ExternalLogBackup(self.node, now.boot_us)
 
     def _hand_over(self, now: ClockReading) -> None:
         """Step down once no request is in flight, or cancel the handover if that takes too long."""

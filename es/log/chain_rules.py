@@ -40,14 +40,14 @@ def extend(head: LogHead, batches: Sequence[Batch]) -> LogHead:
     return head
 
 
-class DurableState(NamedTuple):
+class CachedLogState(NamedTuple):
     """The durable state that a log caches in memory: its head, commit point and records."""
 
     head: LogHead = EMPTY
     commit_seq: int = 0
     records: Mapping[str, bytes] = MappingProxyType({})
 
-    def after(self, write: LogWrite, kept: LogHead) -> DurableState:
+    def after(self, write: LogWrite, kept: LogHead) -> CachedLogState:
         """Return the state after `write`. `kept` is the head that remains after the write's truncation.
 
         Raise `AssertionError` if the write breaks the chain, removes committed batches (I4) or commits past the head.
@@ -57,4 +57,4 @@ class DurableState(NamedTuple):
         commit_seq = self.commit_seq if write.commit_seq is None else max(self.commit_seq, write.commit_seq)
         assert commit_seq <= head.seq, f"committing seq {commit_seq} past the head {head.seq}"
         records = {**self.records, **dict(write.records)} if write.records else self.records
-        return DurableState(head, commit_seq, records)
+        return CachedLogState(head, commit_seq, records)

@@ -42,7 +42,7 @@ from es.durability import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
 from es.file_descriptors import open_file
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain_rules import DurableState, broken_link, head_of
+from es.log.chain_rules import CachedLogState, broken_link, head_of
 from es.log.directory_lock import DirectoryLock
 from es.log.last_write_marker import LAST_WRITE_FILE, LastWriteMarker, last_write
 
@@ -257,11 +257,11 @@ class LmdbLog(EventLog):
             raise self._damage("its file ends long before its last page")
         preallocate(data, map_bytes)
 
-    def _current_state(self) -> DurableState:
+    def _current_state(self) -> CachedLogState:
         """Return the current durable state. The writer caches it; readers load it from the database."""
         return self._load() if self._lock is None else self._durable
 
-    def _load(self) -> DurableState:
+    def _load(self) -> CachedLogState:
         with self._reading() as txn:
             head = LogHead(*msgpack.unpackb(self._meta_value(txn, b"head")))
             commit_seq = int(self._meta_value(txn, b"commit_seq"))
@@ -274,7 +274,7 @@ class LmdbLog(EventLog):
             raise self._damage(f"its last batch does not match the recorded head at seq {head.seq}")
         if commit_seq > head.seq:
             raise self._damage(f"its commit point {commit_seq} is past its head {head.seq}")
-        return DurableState(head, commit_seq, records)
+        return CachedLogState(head, commit_seq, records)
 
     def _stored_writes(self) -> int:
         with self._reading() as txn:
@@ -292,7 +292,7 @@ class LmdbLog(EventLog):
         assert batch is not None and batch.last_seq == truncate_after, f"seq {truncate_after} is inside a batch"
         return head_of(batch)
 
-    def _commit(self, write: LogWrite, kept: LogHead, durable: DurableState) -> None:
+    def _commit(self, write: LogWrite, kept: LogHead, durable: CachedLogState) -> None:
         with self._environment.begin(write=True) as txn:
             if kept.seq < self._durable.head.seq:
                 with txn.cursor(self._batches) as cursor:
@@ -433,7 +433,7 @@ def _build(path: Path, identity: NodeIdentity) -> None:
             (b"cluster_id", identity.cluster_id.encode()),
             (b"node", identity.node.encode()),
             (b"incarnation", identity.incarnation.encode()),
-            *_position_meta(DurableState(), 0),
+            *_position_meta(CachedLogState(), 0),
         )
         with environment.begin(write=True) as txn:
             _put_meta(txn, meta, values)
@@ -501,7 +501,7 @@ def _first_seq(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 
-def _position_meta(durable: DurableState, writes: int) -> Sequence[tuple[bytes, bytes]]:
+def _position_meta(durable: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
     head, commit_seq = msgpack.packb(durable.head), b"%d" % durable.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 

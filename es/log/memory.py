@@ -8,7 +8,7 @@ from operator import attrgetter
 
 from es.codec import Batch
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain_rules import DurableState, head_of
+from es.log.chain_rules import CachedLogState, head_of
 
 _first_seq = attrgetter("first_seq")
 
@@ -18,7 +18,7 @@ class MemoryLog(EventLog):
 
     def __init__(self, identity: NodeIdentity) -> None:
         self._identity = identity
-        self._durable = DurableState()
+        self._durable = CachedLogState()
         # Appends modify this list in place, but a truncation replaces it. A reader on another thread takes the
         # reference once and never sees the list shrink.
         self._batches: list[Batch] = []

@@ -62,7 +62,7 @@ COPY_MISSING: Final = (
 )
 
 
-class Promotion(NamedTuple):
+class PromotionAttempt(NamedTuple):
     """A node's latest attempt to become primary (R5).
 
     `cause` is as in EpochStarted. `began_us` is the boot time at which the attempt began, and `silence_us` is how long
@@ -116,9 +116,9 @@ class Replica:
         return self.role is Role.LEADING
 
     @property
-    def promotion(self) -> Promotion:
+    def promotion(self) -> PromotionAttempt:
         """The latest attempt to become primary, or the process start if there has been none."""
-        return Promotion(self._cause, self._silence_us, self._promoting_us)
+        return PromotionAttempt(self._cause, self._silence_us, self._promoting_us)
 
     @property
     def lag_events(self) -> int:

@@ -17,7 +17,7 @@ from es.testing.example_ledger import Credit, Credited, ReadTotal
 from es.testing.retrying_clients import RetryingClient, RetryingClients
 
 
-class ReadStart(NamedTuple):
+class ReadLowerBound(NamedTuple):
     """The highest acknowledged sequence number and the highest total read at the time a read began."""
 
     acknowledged_seq: int
@@ -27,7 +27,7 @@ class ReadStart(NamedTuple):
 class CompletedRead(NamedTuple):
     """A completed read: its starting bounds, the total returned, and the commit point when the reply arrived."""
 
-    asked: ReadStart
+    asked: ReadLowerBound
     total: int
     committed_seq: int
 
@@ -43,7 +43,7 @@ class LedgerLoad(RetryingClients):
         super().__init__(generator, generator.choice((4, 10)))
         self.credited: dict[str, Credited] = {}
         self.floors: dict[str, int] = {}
-        self.totals_asked: dict[tuple[int, int], ReadStart] = {}
+        self.totals_asked: dict[tuple[int, int], ReadLowerBound] = {}
         self.highest_total = 0
         self.reads_made: list[CompletedRead] = []
 
@@ -53,7 +53,7 @@ class LedgerLoad(RetryingClients):
             request_id = f"{client.name}/{client.number}"
             self.floors[request_id] = self.cluster.checker.acknowledged_seq
             return Credit(request_id, self.random.randint(1, 9))
-        asked = ReadStart(self.cluster.checker.acknowledged_seq, self.highest_total)
+        asked = ReadLowerBound(self.cluster.checker.acknowledged_seq, self.highest_total)
         self.totals_asked[client.name, client.number] = asked
         return ReadTotal()
 
@@ -74,7 +74,7 @@ class LedgerLoad(RetryingClients):
             self._check_read(self.totals_asked[name, number], answer, node)
         self.answered(name, number, node)
 
-    def _check_read(self, asked: ReadStart, total: int, node: str) -> None:
+    def _check_read(self, asked: ReadLowerBound, total: int, node: str) -> None:
         if total < asked.total:
             raise InvariantViolation("I6", f"{node} read {total} after {asked.total} was read")
         self.highest_total = max(self.highest_total, total)

@@ -14,7 +14,7 @@ from es.codec import Batch
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.replication.primary import PrimaryRole
-from nodes.chat.metrics import HubMetrics
+from nodes.chat.metrics import SubscriptionMetrics
 from nodes.chat.peer_connections import PeerConnections, forget
 from nodes.chat.principals import BINDER, STORE, part
 from nodes.chat.request_validation import IncomingRequest, RequestValidator
@@ -66,7 +66,7 @@ class ManagerFrontend(ApplicationFrontend):
             self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._on_recent, store))
         self._leading: PrimaryRole | None = None
         self._register_us = self._load_us = 0
-        self.metrics = (HubMetrics(self._hub),)
+        self.metrics = (SubscriptionMetrics(self._hub),)
         self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:

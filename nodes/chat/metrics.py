@@ -14,7 +14,7 @@ from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
 
 
-class HubMetrics(Collector):
+class SubscriptionMetrics(Collector):
     """Read the hub's counters at each scrape."""
 
     def __init__(self, hub: SubscriptionHub[Any]) -> None:

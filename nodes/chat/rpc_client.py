@@ -85,7 +85,7 @@ async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[RpcCli
             await caller.close()
 
 
-class _Place(NamedTuple):
+class _ServiceEndpoint(NamedTuple):
     """A service's principal, request endpoint and HTTP address."""
 
     who: Principal
@@ -113,7 +113,7 @@ class RpcClient:
         self._security = security_of(config, who, known)
         self._sockets = sockets
         self._on_event = on_event
-        self._addresses = {"binder": _Place(BINDER, config.part("binder").endpoint)}
+        self._addresses = {"binder": _ServiceEndpoint(BINDER, config.part("binder").endpoint)}
         self._connections: dict[str, _Connection] = {}
         self._run_id = secrets.token_hex(6)
         self._numbers = count(1)
@@ -187,7 +187,7 @@ class RpcClient:
             return
         answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._numbers)}")
         for name, (who, *where) in answer.get("services", {}).items():
-            self._addresses[name] = _Place(principal(who, KINDS), *where)
+            self._addresses[name] = _ServiceEndpoint(principal(who, KINDS), *where)
 
 
 @lru_cache(maxsize=4)
@@ -209,7 +209,7 @@ def _get_groups(url: str) -> Sequence[str]:
 class _Connection:
     """A connection to one service."""
 
-    def __init__(self, place: _Place, socket: Socket, on_event: Callable[[Said, int], None] | None) -> None:
+    def __init__(self, place: _ServiceEndpoint, socket: Socket, on_event: Callable[[Said, int], None] | None) -> None:
         self.place = place
         self._socket = socket
         self._on_event = on_event

@@ -9,7 +9,7 @@ ENGINE_REPLICAS = (1, 3, 5)
 
 
 @dataclass(frozen=True, slots=True)
-class EngineConfig:
+class JetStreamConfig:
     """Settings for the NATS JetStream stream that stores the log.
 
     urls         the URLs of the NATS servers

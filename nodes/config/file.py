@@ -34,7 +34,7 @@ from nodes.config.cluster import (
     default_witness,
     one_host,
 )
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.config.schema import (
     ENGINE,
     FACULTY,
@@ -310,12 +310,12 @@ def _cluster(layers: list[_ConfigLayer], root: Path, names: Mapping[int, Faculty
     )
 
 
-def _engine(value: object, root: Path, cluster_id: str) -> EngineConfig:
+def _engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
     given = checked_table(value, "engine.", ENGINE)
     if "urls" not in given:
         raise ConfigError("engine.urls", "is missing")
     files = {key: root / given[key] for key in ("credentials", "ca") if key in given}
-    return EngineConfig(**{"stream": cluster_id.replace(".", "-")} | given | files)
+    return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | given | files)
 
 
 def _web(value: object, root: Path) -> WebConfig:

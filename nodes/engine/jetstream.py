@@ -18,7 +18,7 @@ from nats.errors import Error as NatsError
 from nats.js.errors import NotFoundError
 
 from es.codec import prev_hash_of, stamp_of
-from es.engine.replica import EngineReplica
+from es.engine.replica import ExternalLogReplica
 from es.errors import RemoteProtocolError
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
@@ -35,7 +35,7 @@ Answer = TypeVar("Answer")
 
 
 class JetStreamLink:
-    """Carry out an `EngineReplica`'s network effects through NATS.
+    """Carry out an `ExternalLogReplica`'s network effects through NATS.
 
     `deliver(message, sender, now)` is called in the server's event loop for each incoming message. The loop ends with
     ConfigError if NATS denies this server access to the stream, or if the stream's settings could lose events.
@@ -46,7 +46,7 @@ class JetStreamLink:
         config: ClusterConfig,
         own: ServerConfig,
         loop: PollRegistry,
-        replica: EngineReplica,
+        replica: ExternalLogReplica,
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         assert config.engine is not None

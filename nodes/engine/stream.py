@@ -16,7 +16,7 @@ from nats.js.errors import APIError, NoStreamResponseError, NotFoundError
 from es.codec import GENESIS_HASH, stamp_of
 from es.limits import BATCH_BYTES_MAX, FETCH_BATCHES_MAX, FETCH_BYTES_MAX
 from nodes.config.cluster import ConfigError
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.engine.credentials import read_credentials
 
 ANSWER_S: Final = 0.5
@@ -54,7 +54,7 @@ class LogStream:
     raise NatsError if NATS does not respond.
     """
 
-    def __init__(self, engine: EngineConfig, who: str, on_error: Callable[[Exception], Awaitable[None]]) -> None:
+    def __init__(self, engine: JetStreamConfig, who: str, on_error: Callable[[Exception], Awaitable[None]]) -> None:
         self.name = engine.stream
         self._engine = engine
         self._client_name = who

@@ -19,7 +19,7 @@ from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, DATES, DEPARTMENT, GROUP, PROGRAM, SECTIONS, SHIFT, WEEKDAYS, WEEKS
 from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import NAMES, AmbiguousText, MeetingTimeParser, are_week, is_time, most_say_when
+from nodes.imports.time_parser import NAMES, MeetingTimeParser, TimeParseError, are_week, is_time, most_say_when
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, runs, week_set
 
@@ -53,7 +53,7 @@ class RowTimesParser:
         self._names = [column.title or column.holds for column in columns]
         texts = dict.fromkeys(self._joined(row, self._weekdays) for row in listing.rows)
         self._reader = MeetingTimeParser(texts)
-        self._cache: dict[str, Hours | AmbiguousText] = {}
+        self._cache: dict[str, Hours | TimeParseError] = {}
         self.has_hours = any(map(_DIGIT.search, texts))
 
     def typed(self, row: Row) -> str:
@@ -71,16 +71,16 @@ class RowTimesParser:
         return found
 
     def hours(self, row: Row) -> Hours:
-        """Return a row's meeting times, or raise `AmbiguousText`."""
+        """Return a row's meeting times, or raise `TimeParseError`."""
         text = self._joined(row, self._weekdays)
         found = self._cache.get(text)
         if found is None:
             try:
                 found = self._reader.read(text)
-            except AmbiguousText as unclear:
+            except TimeParseError as unclear:
                 found = unclear
             self._cache[text] = found
-        if isinstance(found, AmbiguousText):
+        if isinstance(found, TimeParseError):
             raise found
         return found
 
@@ -209,7 +209,7 @@ class RowWeeksParser:
         self._is_month_first = any(int(match[3]) > 12 for match in written)
 
     def weeks(self, row: Row) -> Weeks:
-        """Return a row's weeks as a bit set (0 means every week), or raise `AmbiguousText`."""
+        """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
         weeks: Weeks = 0
         for index in self._columns:
             if not says_nothing(cell := cell_at(row, index)):
@@ -218,43 +218,43 @@ class RowWeeksParser:
         if days:
             weeks |= week_set(range(min(days), max(days) + 1))
         if len(runs(weeks)) > WEEK_TEXTS_MAX:
-            raise AmbiguousText("many_weeks", str(WEEK_TEXTS_MAX))
+            raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
         return weeks
 
     def _week(self, cell: str) -> int:
-        """Return the number of the term week that contains a date, or raise `AmbiguousText`."""
+        """Return the number of the term week that contains a date, or raise `TimeParseError`."""
         day = self._day(cell)
         number = 1 + (day.toordinal() - self._monday) // _DAYS_A_WEEK
         if not 1 <= number <= WEEKS_MAX:
-            raise AmbiguousText("not_in_term", cell)
+            raise TimeParseError("not_in_term", cell)
         return number
 
     def _day(self, cell: str) -> date:
         match = _DATE.fullmatch(cell)
         if match is None:
-            raise AmbiguousText("no_date", cell)
+            raise TimeParseError("no_date", cell)
         first, second, last = (int(match[part]) for part in (1, 3, 4))
         if len(match[1]) == 4:
             year, month, day = first, second, last
         elif self._is_day_first == self._is_month_first:
-            raise AmbiguousText("unclear_date", cell)
+            raise TimeParseError("unclear_date", cell)
         else:
             day, month = (first, second) if self._is_day_first else (second, first)
             year = last if last > 99 else 2000 + last
         try:
             return date(year, month, day)
         except ValueError:
-            raise AmbiguousText("no_date", cell) from None
+            raise TimeParseError("no_date", cell) from None
 
 
 def _weeks_in(cell: str) -> Weeks:
-    """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `AmbiguousText`."""
+    """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `TimeParseError`."""
     text = _WORDS.sub("", _DASHES.sub("-", plain(cell))).strip()
     numbers: list[int] = []
     for part in _SEPARATORS.split(text):
         run = _RANGE.fullmatch(part.strip())
         span: Sequence[int] = range(int(run[1]), int(run[2] or run[1]) + 1) if run else ()
         if not span or not 1 <= span[0] <= span[-1] <= WEEKS_MAX:
-            raise AmbiguousText("no_weeks", cell)
+            raise TimeParseError("no_weeks", cell)
         numbers += span
     return week_set(numbers)

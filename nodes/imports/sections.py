@@ -14,7 +14,7 @@ from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, with_checked_columns
 from nodes.imports.request_rows import GROUP, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
 from nodes.imports.table_detection import DetectedTable, find_listing
-from nodes.imports.time_parser import AmbiguousText
+from nodes.imports.time_parser import TimeParseError
 from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, in_order, meetings
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY
@@ -116,7 +116,7 @@ def _parse_schedule(
         return (), 0
     try:
         return timetable.hours(row), weeks.weeks(row)
-    except AmbiguousText as unclear:
+    except TimeParseError as unclear:
         problems.add(unclear.remark.code, *unclear.remark.about, rows=[row])
         return (), 0
 

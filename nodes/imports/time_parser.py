@@ -69,7 +69,7 @@ _EARLY: Final = 8 * 60
 """An earlier start is ambiguous if other cells of the column contain afternoon times without `pm`."""
 
 
-class AmbiguousText(ValueError):
+class TimeParseError(ValueError):
     """A day, time, week or date is invalid or ambiguous. `remark` is the diagnostic to show."""
 
     def __init__(self, code: str, *about: str) -> None:
@@ -92,7 +92,7 @@ class WeekdayParser:
         self._is_do_sunday = is_spanish or not words.isdisjoint(_SPANISH_NAMES)
 
     def read(self, text: str) -> Sequence[int]:
-        """Return the days named in `text`, with 0 for Monday. Raise `AmbiguousText` if they are invalid or ambiguous.
+        """Return the days named in `text`, with 0 for Monday. Raise `TimeParseError` if they are invalid or ambiguous.
         """
         days: list[int] = []
         until = ""
@@ -105,12 +105,12 @@ class WeekdayParser:
                 named = self._parse_word(word)
                 if until and days:
                     if named[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named[0] < FRIDAY)):
-                        raise AmbiguousText("unclear_dash", text.strip(" ,;"))
+                        raise TimeParseError("unclear_dash", text.strip(" ,;"))
                     days += range(days[-1] + 1, named[0])
                 days += named
                 until = ""
         if len(set(days)) < len(days):
-            raise AmbiguousText("day_twice", text.strip(" ,;"))
+            raise TimeParseError("day_twice", text.strip(" ,;"))
         return days
 
     def _parse_word(self, word: str) -> Sequence[int]:
@@ -123,8 +123,8 @@ class WeekdayParser:
         if "".join(found) == word:
             return [letters[abbreviation] for abbreviation in found]
         if _SPANISH_WORD.fullmatch(word) or word == "m":
-            raise AmbiguousText("unclear_m")
-        raise AmbiguousText("no_day", word)
+            raise TimeParseError("unclear_m")
+        raise TimeParseError("no_day", word)
 
 
 def are_week(letters: str) -> bool:
@@ -138,7 +138,7 @@ def are_days(cells: Sequence[str]) -> bool:
     reader = WeekdayParser(texts)
     try:
         return all(reader.read(text) and not re.search(r"\d", text) for text in texts)
-    except AmbiguousText:
+    except TimeParseError:
         return False
 
 
@@ -154,7 +154,7 @@ class MeetingTimeParser:
         self._earliest = _EARLY if lacks_pm and not has_24_hours else _EARLIEST
 
     def read(self, cell: str) -> Hours:
-        """Return the meeting times in a cell, or raise `AmbiguousText`.
+        """Return the meeting times in a cell, or raise `TimeParseError`.
 
         Start times are rounded down and end times up, to multiples of five minutes.
         """
@@ -168,29 +168,29 @@ class MeetingTimeParser:
             before = text[position : match.start()]
             days = self._weekdays.read(before) or days
             if not days or re.search(r"\d", before):
-                raise AmbiguousText("no_hours_there")
+                raise TimeParseError("no_hours_there")
             start, end = self._minutes(match)
             slots = start // SLOT_MINUTES, -(-end // SLOT_MINUTES)
             meetings.update((day * SLOTS_A_DAY + slots[0], day * SLOTS_A_DAY + slots[1]) for day in days)
             position = match.end()
         if not meetings or re.search("[a-z0-9]", text[position:]):
-            raise AmbiguousText("no_hours_there")
+            raise TimeParseError("no_hours_there")
         if len(meetings) > MEETINGS_MAX:
-            raise AmbiguousText("many_meetings", str(MEETINGS_MAX))
+            raise TimeParseError("many_meetings", str(MEETINGS_MAX))
         if not are_hours(hours := in_order(meetings)):
-            raise AmbiguousText("same_time")
+            raise TimeParseError("same_time")
         return hours
 
     def _minutes(self, match: re.Match[str]) -> tuple[int, int]:
-        """Return a meeting's start and end in minutes since midnight, or raise `AmbiguousText`."""
+        """Return a meeting's start and end in minutes since midnight, or raise `TimeParseError`."""
         if _may_be_pm(match, self._earliest):
             typed, later = _format_range(match, 0), _format_range(match, 12)
             if _start_and_end(match)[0] < _EARLIEST:
-                raise AmbiguousText("at_night", later, f"{typed} pm")
-            raise AmbiguousText("half_day", later, f"{typed} am")
+                raise TimeParseError("at_night", later, f"{typed} pm")
+            raise TimeParseError("half_day", later, f"{typed} am")
         start, end = _start_and_end(match)
         if not start < end <= 2 * _NOON:
-            raise AmbiguousText("ends_first")
+            raise TimeParseError("ends_first")
         return start, end
 
 
@@ -256,5 +256,5 @@ def _contains_time(cell: str, reader: MeetingTimeParser) -> bool:
         return True
     try:
         return bool(reader.read(cell))
-    except AmbiguousText:
+    except TimeParseError:
         return False

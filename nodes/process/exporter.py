@@ -162,7 +162,7 @@ def _check_result(passed: bool) -> Answer:
     return HTTPStatus.SERVICE_UNAVAILABLE, TEXT, b"no\n"
 
 
-class _LimitedRequest(io.RawIOBase):
+class _BoundedRequestReader(io.RawIOBase):
     """Read one request: raise TimeoutError after REQUEST_TIMEOUT_S, and report EOF after REQUEST_BYTES_MAX."""
 
     def __init__(self, connection: tcp_socket) -> None:
@@ -200,7 +200,7 @@ def _handler_of(exporter: HttpExporter) -> type[BaseHTTPRequestHandler]:
         def setup(self) -> None:
             super().setup()
             self.rfile.close()
-            self._request = _LimitedRequest(self.connection)
+            self._request = _BoundedRequestReader(self.connection)
             self.rfile = io.BufferedReader(self._request)
 
         def parse_request(self) -> bool:

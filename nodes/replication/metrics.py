@@ -44,7 +44,7 @@ def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
     return family
 
 
-class KernelMetrics(Collector):
+class ReplicaMetrics(Collector):
     """Collect the metrics of one server's replica.
 
     `log_bytes` returns the size of the log in `directory`, and `now` is the start of the process. Each callable in

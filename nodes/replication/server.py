@@ -42,11 +42,11 @@ from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
 from nodes.replication.checkpoints.issuer import CheckpointIssuer, how_to_refill
 from nodes.replication.client_sockets import ClientSockets
-from nodes.replication.digests.manager import StateDigests
+from nodes.replication.digests.manager import DigestManager
 from nodes.replication.digests.metrics import DigestMetrics
 from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.replication.log_writer import LogWriter
-from nodes.replication.metrics import KernelMetrics
+from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.peer_links import PeerLinks
 from nodes.replication.progress_log import ProgressLogger
 from nodes.replication.server_status import ServerStatus
@@ -96,13 +96,13 @@ class Server:
             self.replica = Replica(*begun)
             self._links = PeerLinks(config, own, loop, context, authenticator, self._on_message)
         else:
-            from es.engine.replica import EngineReplica
+            from es.engine.replica import ExternalLogReplica
             from nodes.engine.jetstream import JetStreamLink
 
-            replica = EngineReplica(*begun, rank=config.rank(own), copies=config.engine.replicas // 2 + 1)
+            replica = ExternalLogReplica(*begun, rank=config.rank(own), copies=config.engine.replicas // 2 + 1)
             self.replica, self._links = replica, JetStreamLink(config, own, loop, replica, self._on_message)
-        self.metrics = KernelMetrics(own.name, self.replica, log.bytes_used, own.data, now)
-        self._digests = StateDigests(self.replica.node, [server.name for server in config.servers])
+        self.metrics = ReplicaMetrics(own.name, self.replica, log.bytes_used, own.data, now)
+        self._digests = DigestManager(self.replica.node, [server.name for server in config.servers])
         self.digest_metrics = DigestMetrics(own.name, self._digests)
         self._writer = LogWriter(log, own.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(FrontendContext(self.replica, loop, context))

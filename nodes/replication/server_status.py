@@ -10,7 +10,7 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.process.loop import read_clock
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.checkpoints.issuer import CheckpointIssuer
-from nodes.replication.digests.manager import StateDigests
+from nodes.replication.digests.manager import DigestManager
 from nodes.transport.authenticator import Authenticator
 
 
@@ -23,7 +23,7 @@ class ServerStatus:
         own: ServerConfig,
         replica: Replica,
         checkpoints: CheckpointIssuer,
-        digests: StateDigests,
+        digests: DigestManager,
         front: ApplicationFrontend,
         authenticator: Authenticator,
     ) -> None:

@@ -41,7 +41,7 @@ MISSING: Final = (
 )
 
 
-class WitnessShell(Collector):
+class WitnessProcess(Collector):
     """Connect the witness protocol to its socket and register file. Also a loop `LoopParticipant` and a metrics
     collector.
     """
@@ -189,7 +189,7 @@ def run(config: ClusterConfig) -> None:
     authenticator = Authenticator(
         security, loop, context, authorization.NODES_ALONE, connection_limits(authorization.WITNESS)
     )
-    shell = WitnessShell(config, loop, context, authenticator)
+    shell = WitnessProcess(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))

@@ -45,14 +45,14 @@ _BLOCK: Final = struct.Struct("<QIII")
 """Block header: first record number, record count, payload size, payload CRC-32."""
 
 
-class TimingFile(NamedTuple):
+class LatencyFileContents(NamedTuple):
     """A process's retained latency samples in order, and the time at which their numbering started."""
 
     since_us: int
     timings: Sequence[LatencySample]
 
 
-class TimingWriter:
+class LatencyFileWriter:
     """Write one process's latency samples to disk in a background thread."""
 
     def __init__(self, directory: Path, file_bytes: int = FILE_BYTES, pending_max: int = PENDING_MAX) -> None:
@@ -180,21 +180,21 @@ class TimingWriter:
             self._file = None
 
 
-class _TimingBlock(NamedTuple):
+class _SampleBlock(NamedTuple):
     first: int
     records: int
     packed: bytes
 
 
-class _ParsedTimingFile(NamedTuple):
+class _ParsedLatencyFile(NamedTuple):
     """A parsed file: its complete blocks, and the offset at which the last one ends."""
 
     since_us: int
-    blocks: Sequence[_TimingBlock]
+    blocks: Sequence[_SampleBlock]
     end: int
 
 
-def read_timings(directory: Path) -> TimingFile | None:
+def read_timings(directory: Path) -> LatencyFileContents | None:
     """Read a process's latency samples from its data directory, or return None if none are readable.
 
     The process may still be running.
@@ -206,10 +206,10 @@ def read_timings(directory: Path) -> TimingFile | None:
         return None
     since_us = parts[-1].since_us
     blocks = {block.first: block for part in parts if part.since_us == since_us for block in part.blocks}
-    return TimingFile(since_us, [timing for first in sorted(blocks) for timing in _timings(blocks[first])])
+    return LatencyFileContents(since_us, [timing for first in sorted(blocks) for timing in _timings(blocks[first])])
 
 
-def _read(path: Path) -> _ParsedTimingFile | None:
+def _read(path: Path) -> _ParsedLatencyFile | None:
     try:
         content = path.read_bytes()
     except OSError:
@@ -221,10 +221,10 @@ def _read(path: Path) -> _ParsedTimingFile | None:
         return None
     blocks = list(_blocks(content))
     end = _HEADER.size + sum(_BLOCK.size + len(block.packed) for block in blocks)
-    return _ParsedTimingFile(since_us, blocks, end)
+    return _ParsedLatencyFile(since_us, blocks, end)
 
 
-def _blocks(content: bytes) -> Iterator[_TimingBlock]:
+def _blocks(content: bytes) -> Iterator[_SampleBlock]:
     """Yield the blocks up to the first damaged or incomplete one."""
     offset = _HEADER.size
     while offset + _BLOCK.size <= len(content):
@@ -233,11 +233,11 @@ def _blocks(content: bytes) -> Iterator[_TimingBlock]:
         packed = content[offset : offset + size]
         if len(packed) < size or crc32(packed) != crc:
             return
-        yield _TimingBlock(first, records, packed)
+        yield _SampleBlock(first, records, packed)
         offset += size
 
 
-def _timings(block: _TimingBlock) -> Iterator[LatencySample]:
+def _timings(block: _SampleBlock) -> Iterator[LatencySample]:
     measured: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
     for number, values in enumerate(measured, block.first):
         yield LatencySample(number, *values)

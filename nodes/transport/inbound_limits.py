@@ -97,7 +97,7 @@ def _kernel_bytes_max() -> int:
         return _KERNEL_BYTES
 
 
-class InboundLimiter:
+class UnreadDataLimiter:
     """Monitor the inbound traffic on all listeners of one process, in a background thread, until `close`."""
 
     def __init__(self) -> None:

@@ -15,7 +15,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.inbound_limits import InboundLimiter
+from nodes.transport.inbound_limits import UnreadDataLimiter
 from nodes.transport.sockets import Context, authentication_router
 
 VERSION: Final = b"1.0"
@@ -45,7 +45,7 @@ class ZapHandler:
     """
 
     def __init__(self, loop: PollRegistry, context: Context) -> None:
-        self.inbound = InboundLimiter()
+        self.inbound = UnreadDataLimiter()
         self._loop = loop
         self._context = context
         self._callbacks: dict[str, Judge] = {}

@@ -35,7 +35,7 @@ from ops.cluster.applications import kinds_of, principals_of
 from ops.cluster.directory import config_in_force, config_path, write_whole
 from ops.cluster.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
-from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupMarker, read_marker
+from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
 from ops.log.reader import committed, furthest, logs_here, logs_that_ran, opened
 from ops.log.subprocess_reader import from_child
@@ -132,18 +132,18 @@ def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
         log.write(LogWrite(some, commit_seq=some[-1].last_seq))
 
 
-def _verify_copy(data: Path, cluster_id: str, complete: BackupMarker | None = None) -> BackupMarker:
+def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | None = None) -> BackupCompletionMarker:
     """Verify the hash chain and the application's rules for the whole copy, and return its marker.
 
     Raise LogDamaged, or CommandExit with the first rule violation.
     """
     verify_in_child(data)
 
-    def check() -> tuple[BackupMarker, Sequence[Any]]:
+    def check() -> tuple[BackupCompletionMarker, Sequence[Any]]:
         with opened(data) as log:
             end = log.commit_seq() if complete is None else complete.seq
             last = log.batch_at(end)
-            found = BackupMarker(cluster_id, end, "" if last is None else last.hash.hex())
+            found = BackupCompletionMarker(cluster_id, end, "" if last is None else last.hash.hex())
             return found, broken_rules(log, commit_seq=end)
 
     found, broken = from_child(data, check)

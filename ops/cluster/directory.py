@@ -38,7 +38,7 @@ from nodes.config.cluster import (
     one_host,
     pattern_of,
 )
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load, render
 from ops.cluster.sample_faculties import faculty_names
 
@@ -197,10 +197,10 @@ def _refuse_orphans(directory: Path) -> None:
             raise ConfigError("", f"{data}, and its aulario.toml is missing: restore that file")
 
 
-def trial_engine(config: ClusterConfig) -> EngineConfig:
+def trial_engine(config: ClusterConfig) -> JetStreamConfig:
     """Return the settings of a single NATS server on this host, listening on the witness's port."""
     url = config.witness.endpoint.replace("tcp:", "nats:")
-    return EngineConfig((url,), config.cluster_id.replace(".", "-"), replicas=1)
+    return JetStreamConfig((url,), config.cluster_id.replace(".", "-"), replicas=1)
 
 
 def is_on_trial(config: ClusterConfig) -> bool:

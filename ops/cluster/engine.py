@@ -22,7 +22,7 @@ from es.log.checkpoint import Checkpoint, contradiction
 from es.replication import events
 from es.replication.messages import ENGINE
 from nodes.config.cluster import ClusterConfig, ConfigError
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.process.parent_death import die_with_parent
 from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, head_path, read
 from nodes.replication.datadir import is_engines
@@ -144,7 +144,7 @@ def _address(config: ClusterConfig) -> tuple[str, int]:
 # -- populating the stream
 
 
-def fill_stream(config: ClusterConfig, engine: EngineConfig) -> tuple[int, int]:
+def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, int]:
     """Append missing batches to the stream, and return the numbers of batches already present and added.
 
     May raise `CommandExit` or `LogError`.
@@ -187,7 +187,7 @@ def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
 
 
 async def _fill(
-    config: ClusterConfig, engine: EngineConfig, data: Path, end: LogEnd, signed: Iterable[Checkpoint]
+    config: ClusterConfig, engine: JetStreamConfig, data: Path, end: LogEnd, signed: Iterable[Checkpoint]
 ) -> tuple[int, int]:
     stream, present = await _open_stream(engine)
     try:
@@ -209,7 +209,7 @@ async def _fill(
         await stream.close()
 
 
-async def _open_stream(engine: EngineConfig) -> tuple[LogStream, int]:
+async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
     """Connect to the stream, creating it if necessary, and return it with its length.
 
     Raise `CommandExit` with the last NATS error on failure.

@@ -20,7 +20,7 @@ class CheckFailure:
 
 
 @dataclass(slots=True, frozen=True)
-class CheckResult:
+class RunSeriesSummary:
     """The result of a series of runs. `failures` is empty if all guarantees held; `details` has further statistics."""
 
     name: str
@@ -34,7 +34,7 @@ class UnsupportedHost(Exception):
     """This host lacks a capability or permission that the run needs. The message names it."""
 
 
-def show(outcome: CheckResult, output: str) -> None:
+def show(outcome: RunSeriesSummary, output: str) -> None:
     """Print an outcome as text or as a single JSON object."""
     if output == JSON:
         print_json(asdict(outcome))

@@ -18,7 +18,7 @@ import click
 
 from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.concurrent_requests import PendingRequest
+from nodes.rooms.clients.concurrent_requests import RequestToSend
 from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.lab.consistency_check import at_rest, until
@@ -115,7 +115,7 @@ def _directory(requested: Path | None) -> Iterator[Path]:
         scratch.is_kept = True  # the final output line refers to this directory
 
 
-def run_load(stage: LoadDriver, wishes: Sequence[PendingRequest]) -> float | None:
+def run_load(stage: LoadDriver, wishes: Sequence[RequestToSend]) -> float | None:
     """Send all requests, kill the primary with SIGKILL after half of the results, and restart it at the end.
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.

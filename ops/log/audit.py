@@ -31,7 +31,7 @@ from ops.log.reader import (
     server_of,
     standalone_log,
 )
-from ops.log.receipts import RECEIPT, LoggedOutcomes, ReceiptFile, read_results, receipts_beyond
+from ops.log.receipts import RECEIPT, LoggedOutcomes, SavedResults, read_results, receipts_beyond
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
@@ -213,7 +213,7 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
 
 def check_logs(
-    data_dirs: tuple[Path, ...], results: ReceiptFile | None = None, not_here: Sequence[str] = (), held: int = 0
+    data_dirs: tuple[Path, ...], results: SavedResults | None = None, not_here: Sequence[str] = (), held: int = 0
 ) -> dict[str, Any]:
     """Check logs, compare them, and compare them with clients' `results`. Return a dict:
 
@@ -227,7 +227,7 @@ def check_logs(
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `held` count
     as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
     """
-    saved = results or ReceiptFile()
+    saved = results or SavedResults()
     outcomes = LoggedOutcomes()
     commit_seqs: dict[Path, int] = {}
     for path in data_dirs:

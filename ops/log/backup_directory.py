@@ -29,7 +29,7 @@ PROGRAMS: Final = "programs"
 COMPLETE: Final = "complete"
 
 
-class BackupMarker(NamedTuple):
+class BackupCompletionMarker(NamedTuple):
     """The contents of the file `complete`: the last verified event and the hash of its batch, in hex."""
 
     cluster_id: str
@@ -47,10 +47,10 @@ def backup_containing(data_dir: Path) -> Path | None:
     return path.parent if path.name == LOG and is_backup(path.parent) else None
 
 
-def read_marker(backup: Path) -> BackupMarker:
+def read_marker(backup: Path) -> BackupCompletionMarker:
     """Return the marker of a backup. Raise CommandExit if no backup to this directory has finished."""
     try:
-        return BackupMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
+        return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
     except (FileNotFoundError, ValueError, TypeError):
         raise CommandExit(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
 

@@ -13,7 +13,7 @@ from ops.rooms.options.default_term import default_term, require_term, term_opti
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from projections.rooms.domain.catalog import LAB
-from projections.rooms.domain.name_matching import KnownNames
+from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.history.store import DENIED, RESULTS, RequestHistory
 from projections.rooms.queries.room_status import RoomStatusQuery
 
@@ -80,7 +80,7 @@ def _rows(history: RequestHistory, term: str) -> Sequence[Mapping[str, Any]]:
         for room, tenants in RoomStatusQuery(history).tenants(term).items():
             for program in {_program_of(history, history.row_of(one.request)) for one in tenants if not one.waits}:
                 counts[program]["labs" if room in labs else "classrooms"] += 1
-    names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
+    names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
     for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
     return [

@@ -20,7 +20,7 @@ from ops.web.authentication import UserSessions
 from ops.web.live_updates import LiveUpdateHub
 from ops.web.rooms.app import part
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import WebApp, build
 
 GRACE_S = 3
@@ -80,18 +80,20 @@ def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
         return [rooms]
     from ops.chat.bootstrap import place_of
     from ops.web.chat import app as chat
-    from ops.web.chat.program_rooms import ProgramRooms
+    from ops.web.chat.program_rooms import ProgramScheduleCache
     from ops.web.chat.room_announcer import RoomAnnouncer
     from ops.web.chat.send_deduplication import SendDeduplicator
     from ops.web.chat.websocket_session import SharedChatState
 
     place = place_of(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]
-    plans = RoomMaps(follower, config)
+    plans = RoomMapBuilder(follower, config)
     announcer = RoomAnnouncer(follower, plans, place)
     return [
         rooms,
-        chat.part(SharedChatState(place, ProgramRooms(follower, plans, programs), announcer, SendDeduplicator())),
+        chat.part(
+            SharedChatState(place, ProgramScheduleCache(follower, plans, programs), announcer, SendDeduplicator())
+        ),
     ]
 
 

@@ -16,7 +16,7 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.events import NAME as NAME
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
 from projections.rooms.state import snapshot
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 
 HOLD_MS = 5_000
 """The default time after which an unanswered proposal expires (A9)."""
@@ -42,12 +42,12 @@ class RoomsMachine:
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
         self.settings = DecisionSettings(catalog, hold_ms, POLICIES[policy], bounds, terms)
-        self.inventory = Inventory()
+        self.inventory = WriteModel()
 
     def fresh(self) -> RoomsMachine:
         """Return a machine with the same configuration and an empty state."""
         machine = copy(self)
-        machine.inventory = Inventory()
+        machine.inventory = WriteModel()
         return machine
 
     def decide(self, command: Any, now_us: int) -> Decision:

@@ -20,7 +20,7 @@ from typing import Final
 from es.log.snapshot import Projection, state_digest
 from es.replication import digests
 from nodes.replication.digests import hashing_process
-from nodes.replication.digests.manager import StateDigests
+from nodes.replication.digests.manager import DigestManager
 from ops import cli
 
 SLICE_US: Final = 1_000_000
@@ -42,10 +42,10 @@ def _report(file: Path, **figures: float) -> None:
 
 
 def _install(file: Path) -> None:
-    start, fork = StateDigests._start, os.fork
+    start, fork = DigestManager._start, os.fork
     running: list[int] = []
 
-    def start_if_enabled(self: StateDigests, batch_hash: bytes, log_time_us: int) -> None:
+    def start_if_enabled(self: DigestManager, batch_hash: bytes, log_time_us: int) -> None:
         if has_digests(log_time_us):
             start(self, batch_hash, log_time_us)
 
@@ -75,7 +75,7 @@ def _install(file: Path) -> None:
                     os.kill(pid, number)
 
     digests.INTERVAL_US = digests.SMALL_LOG_INTERVAL_US = SLICE_US  # type: ignore[misc]
-    StateDigests._start = start_if_enabled  # type: ignore[method-assign]
+    DigestManager._start = start_if_enabled  # type: ignore[method-assign]
     os.fork = timed_fork
     hashing_process.state_digest = measured_digest  # type: ignore[attr-defined, assignment]
     Thread(target=suspend_between_slices, daemon=True).start()

@@ -18,8 +18,8 @@ from typing import Any, Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import SendAnswers
-from nodes.replication.metrics import KernelMetrics
-from nodes.rooms.latency_file import GATHER_S, TimingWriter
+from nodes.replication.metrics import ReplicaMetrics
+from nodes.rooms.latency_file import GATHER_S, LatencyFileWriter
 from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.server.metrics import ServerMetrics
 from ops import cli
@@ -30,8 +30,8 @@ SETTLE_S: Final = 1.5 * GATHER_S
 
 WHAT_IS_MEASURED: Final = {
     ServerMetrics: ("on_measured", "on_late", "on_expiry", "on_refusal", "on_registrar"),
-    KernelMetrics: ("observe_fsync", "on_answers", "on_role", "on_turn"),
-    TimingWriter: ("add",),
+    ReplicaMetrics: ("observe_fsync", "on_answers", "on_role", "on_turn"),
+    LatencyFileWriter: ("add",),
 }
 
 

@@ -18,7 +18,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.effects import PublishFrame, SendMessage
 from es.replication.messages import ENGINE, Fetch, Frame, Message
 from nodes.config.cluster import ClusterConfig, ConfigError, one_host
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.engine.jetstream import JetStreamLink
 from nodes.engine.stream import LogStream
 from nodes.process.loop import Loop
@@ -68,7 +68,7 @@ class Peer:
 
 class RealEngine(Engine):
     def __init__(self, nats: NatsServer) -> None:
-        self.engine = EngineConfig((nats.url_of("all"),), f"stream-{next(NUMBERS)}", replicas=1)
+        self.engine = JetStreamConfig((nats.url_of("all"),), f"stream-{next(NUMBERS)}", replicas=1)
         of_servers = replace(self.engine, urls=(nats.url_of("server"),))
         self.config = replace(one_host(Path("/"), cluster_id=CLUSTER), engine=of_servers)
         self.peers: dict[str, Peer] = {}

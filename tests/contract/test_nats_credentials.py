@@ -13,7 +13,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from nodes.config.cluster import ConfigError
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.engine.credentials import read_credentials
 from nodes.engine.stream import LogStream
 from tests.contract.nats_server import NatsServer
@@ -70,7 +70,7 @@ def test_a_server_signs_in_with_a_file_of_credentials(tmp_path: Path) -> None:
         async def on_error(error: Exception) -> None:
             raise error
 
-        stream = LogStream(EngineConfig((server.url,), "log", 1, credentials), "test", on_error)
+        stream = LogStream(JetStreamConfig((server.url,), "log", 1, credentials), "test", on_error)
         await stream.connect()
         await stream.create()
         length = await stream.length()

@@ -6,16 +6,16 @@ from collections.abc import Callable
 
 import pytest
 
-from ops.lab.check_results import CheckResult, UnsupportedHost
+from ops.lab.check_results import RunSeriesSummary, UnsupportedHost
 
-Instrument = Callable[[int, int], CheckResult]
+Instrument = Callable[[int, int], RunSeriesSummary]
 
 
 @pytest.fixture
-def proven() -> Callable[[Instrument, int], CheckResult]:
+def proven() -> Callable[[Instrument, int], RunSeriesSummary]:
     """Runs an instrument a fixed number of times, always the same; fails with what to type to see it again."""
 
-    def run(instrument: Instrument, count: int) -> CheckResult:
+    def run(instrument: Instrument, count: int) -> RunSeriesSummary:
         try:
             outcome = instrument(count, 20_240)
         except UnsupportedHost as why:

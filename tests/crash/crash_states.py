@@ -27,7 +27,7 @@ from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE
 from es.log.verify import verify
 from nodes.process.parent_death import die_with_parent
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.crash_model import CrashPoint, crash_points, image
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_at
@@ -59,7 +59,7 @@ class BrokenState(NamedTuple):
     fault: LogFault
 
 
-def crash_states(count: int, seed: int) -> CheckResult:
+def crash_states(count: int, seed: int) -> RunSeriesSummary:
     """At least `count` states of histories drawn from `seed`, and the two controls before them."""
     began_s = time.monotonic()
     details: dict[str, Any] = {"seed": seed, "verified page by page": f"1 in {VERIFIED_SHARE}"}
@@ -83,7 +83,7 @@ def crash_states(count: int, seed: int) -> CheckResult:
             runs, points_met, calls_met = runs + states, points_met + len(points), calls_met + len(calls)
             shutil.rmtree(directory / f"{episode}")
     details |= {"crash points": points_met, "recorded calls": calls_met}
-    return CheckResult(NAME, runs, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, runs, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _control(control: str, library: Path, directory: Path, seed: int) -> Counter[str]:

@@ -24,7 +24,7 @@ from es.errors import LogDamaged, LogError, LogMissing
 from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.damage import HARMS, PAGE_BYTES
 from tests.crash.disks import scratch
 from tests.crash.history import IDENTITY, History, fault, writes_in
@@ -52,7 +52,7 @@ class Judgement(NamedTuple):
     what: str
 
 
-def damaged_files(count: int, seed: int) -> CheckResult:
+def damaged_files(count: int, seed: int) -> RunSeriesSummary:
     """`count` damaged files, each kind of harm in turn."""
     began_s = time.monotonic()
     harms = list(HARMS)
@@ -74,7 +74,7 @@ def damaged_files(count: int, seed: int) -> CheckResult:
                 failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
             shutil.rmtree(path)
     details = {"seed": seed, **{harm: dict(sorted(met.items())) for harm, met in endings.items()}}
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _store(path: Path, data: bytes, noted: bytes) -> None:

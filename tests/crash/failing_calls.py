@@ -16,7 +16,7 @@ from pathlib import Path
 
 from es.errors import LogError, LogWriteFailed
 from es.log.lmdb_log import DATA_FILE
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.injection import Injection, check_permitted, has_struck
@@ -37,7 +37,7 @@ MET_EVERY_WRITE = ("fdatasync", "pwrite64")
 CONTROL = Injection("fdatasync", "error=EIO", "9")
 
 
-def failing_calls(count: int, seed: int) -> CheckResult:
+def failing_calls(count: int, seed: int) -> RunSeriesSummary:
     """`count` writers, each kind of fault on each kind of call in turn."""
     check_permitted()
     began_s = time.monotonic()
@@ -61,7 +61,7 @@ def failing_calls(count: int, seed: int) -> CheckResult:
                 failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
     control = f"convicted: {ended}" if is_convicted else "NOT FOUND"
     details = {"seed": seed, f"control: {DEAF}": control, **dict(sorted(endings.items()))}
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _struck(path: Path, seed: int, injection: Injection, *weaknesses: str) -> tuple[str, LogFault | None]:

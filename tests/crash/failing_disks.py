@@ -16,7 +16,7 @@ from collections import Counter
 from pathlib import Path
 
 from es.errors import LogWriteFailed
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.disks import LoopDisk, grow, mounted, scratch, small_disk
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WriterProcess
@@ -29,7 +29,7 @@ ACKNOWLEDGED_MAX = 40
 MORE_WRITES = 3
 
 
-def failing_disks(count: int, seed: int) -> CheckResult:
+def failing_disks(count: int, seed: int) -> RunSeriesSummary:
     """`count` disks, full ones and read-only ones in turn."""
     began_s = time.monotonic()
     drawn = random.Random(f"failing disks {seed}")
@@ -44,7 +44,7 @@ def failing_disks(count: int, seed: int) -> CheckResult:
             if wrong is not None:
                 what = f"run {number}, {kind}: {wrong.kind}: {wrong.what}"
                 failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed, **met})
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed, **met})
 
 
 def _full(directory: Path, _disk: LoopDisk, seed: int, drawn: random.Random) -> LogFault | None:

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from es.codec import Batch, LogEntry, encode_batch
 from es.errors import LogDamaged, LogError, LogMissing
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain_rules import DurableState, head_of
+from es.log.chain_rules import CachedLogState, head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 
@@ -34,7 +34,7 @@ class Step(NamedTuple):
     """A write and what a log holds once it is durable."""
 
     write: LogWrite
-    durable: DurableState
+    durable: CachedLogState
     chain: tuple[Batch, ...]
 
 
@@ -43,7 +43,7 @@ class History:
 
     def __init__(self, seed: int) -> None:
         self._drawn = random.Random(f"history {seed}")
-        self._steps = [Step(LogWrite(), DurableState(), ())]
+        self._steps = [Step(LogWrite(), CachedLogState(), ())]
 
     def step(self, number: int) -> Step:
         """Write `number`, from 1; step 0 is the log as it was created."""

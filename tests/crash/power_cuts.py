@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.disks import LoopDisk, mounted, scratch
 from tests.crash.history import History, LogFault, fault_on_start
 from tests.crash.writer_process import WRITES_MAX, WriterProcess
@@ -42,7 +42,7 @@ class Cut(NamedTuple):
     fault: LogFault | None
 
 
-def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) -> CheckResult:
+def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) -> RunSeriesSummary:
     """`count` cuts under a log as it is; before them each control until it is convicted."""
     began_s = time.monotonic()
     failures: list[CheckFailure] = []
@@ -61,7 +61,7 @@ def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) ->
                 what = f"cut {number}, write {cut.acknowledged} acknowledged: {cut.fault.kind}: {cut.fault.what}"
                 failures.append(CheckFailure(what, replay(NAME, number, seed, kept(disk.image))))
     details |= met
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _cuts(disk: LoopDisk, count: int, seed: int, *weaknesses: str) -> Iterator[Cut]:

@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from ops.lab.check_results import CheckResult
+from ops.lab.check_results import RunSeriesSummary
 from tests.crash.crash_states import crash_states
 from tests.crash.damage import HARMS
 from tests.crash.damaged_files import damaged_files
@@ -17,7 +17,7 @@ from tests.crash.failing_disks import failing_disks
 from tests.crash.power_cuts import CONTROLS, power_cuts
 from tests.links.failing_servers import failing_servers
 
-Proven = Callable[[Callable[[int, int], CheckResult], int], CheckResult]
+Proven = Callable[[Callable[[int, int], RunSeriesSummary], int], RunSeriesSummary]
 
 
 @pytest.mark.prove

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from nodes.config import schema
 from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default_faculty
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load
 
 PAGE: Final = Path(__file__).parents[2] / "docs/configuration.md"
@@ -72,7 +72,7 @@ def _witness() -> str:
 
 def _engine() -> str:
     said = {"urls": "", "stream": "`cluster_id`", "credentials": "", "ca": ""}
-    return _part(EngineConfig((), ""), schema.ENGINE, **said)
+    return _part(JetStreamConfig((), ""), schema.ENGINE, **said)
 
 
 def _faculties() -> str:

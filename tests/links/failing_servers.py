@@ -21,7 +21,7 @@ from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import log_directory, prepare
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import judge, until
 from ops.lab.drills.fault_trial import await_ready
 from ops.lab.scratch_directory import free_base_port
@@ -54,7 +54,7 @@ class Tally:
     accepted: int = 0
 
 
-def failing_servers(count: int, seed: int) -> CheckResult:
+def failing_servers(count: int, seed: int) -> RunSeriesSummary:
     """`count` faults, each case in turn. A new cluster for each turn of all: a server that comes back reads its whole
     log, and that grows with every fault."""
     check_permitted()
@@ -65,7 +65,7 @@ def failing_servers(count: int, seed: int) -> CheckResult:
         _strike_each(range(first, min(first + len(CASES), count)), drawn, seed + first, found)
     failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in found.wrongs)
     details = {"seed": seed, "results": found.results, "accepted": found.accepted, **found.met}
-    return CheckResult(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
 
 
 def _strike_each(numbers: range, drawn: random.Random, seed: int, found: Tally) -> None:

@@ -18,7 +18,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import BOTH
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.engine.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
@@ -26,7 +26,7 @@ from ops.cluster.directory import prepare
 from ops.cluster.engine import fill_stream, program_path
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.status_polling import label, observe
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import drain, judge, until
 from ops.lab.drills.fault_trial import await_ready, longest_gap_us
 from ops.lab.scratch_directory import free_base_port
@@ -54,7 +54,7 @@ class Nats:
         base = free_base_port()
         routes = ", ".join(f"nats://127.0.0.1:{base + 10 + one}" for one in SERVERS)
         self.place = place
-        self.engine = EngineConfig(tuple(f"nats://127.0.0.1:{base + one}" for one in SERVERS), "proof", 3)
+        self.engine = JetStreamConfig(tuple(f"nats://127.0.0.1:{base + one}" for one in SERVERS), "proof", 3)
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         for one in SERVERS:
             ports = {"port": base + one, "route": base + 10 + one}
@@ -153,7 +153,7 @@ FAULTS: tuple[Callable[[Proof], None], ...] = (
 )  # fmt: skip
 
 
-def nats_cluster(count: int, seed: int) -> CheckResult:
+def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
     """`count` faults, each in turn, on one cluster. It had a witness when its clients began."""
     began_s = time.monotonic()
     wrongs: list[str] = []
@@ -184,7 +184,7 @@ def nats_cluster(count: int, seed: int) -> CheckResult:
         wrongs += judge(config, [load], 0).broken()
     failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in wrongs)
     details = {"seed": seed, "results": load.journal.statuses.total(), **pauses}
-    return CheckResult(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround
-from ops.lab.check_results import CheckFailure, CheckResult, UnsupportedHost
+from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.drills.environments import OpenLab
 from ops.lab.drills.fault_trial import ClientCounts, FaultScenario
 from ops.lab.drills.loopback_environment import loopback_lab
@@ -104,7 +104,7 @@ def _summed_up(series: Series) -> dict[str, Any]:
     }
 
 
-def summed_up(every: Sequence[Series], seed: int, seconds: float) -> CheckResult:
+def summed_up(every: Sequence[Series], seed: int, seconds: float) -> RunSeriesSummary:
     """All series as one outcome."""
     trials = [trial for one in every for trial in one.trials]
     failures = [failure for one in every for failure in one.failures]
@@ -124,4 +124,4 @@ def summed_up(every: Sequence[Series], seed: int, seconds: float) -> CheckResult
         "skipped": {one.topology.name: one.skipped for one in every if one.skipped},
         "relayed": {one.topology.name: one.relayed for one in every if one.relayed and not one.skipped},
     }  # fmt: skip
-    return CheckResult(NAME, len(trials), tuple(failures), round(seconds, 1), details)
+    return RunSeriesSummary(NAME, len(trials), tuple(failures), round(seconds, 1), details)

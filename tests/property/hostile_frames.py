@@ -24,7 +24,7 @@ from es.replication.messages import Member, Message, Register, members, pack
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.property.decoders import DECODERS, Decoder, check
 from tests.property.test_wire_fuzz import accepted, asked, proposals, refusals, requests
 from tests.property.writing import HOSTILE, Pairs, tree, write
@@ -149,7 +149,7 @@ def check_cost(decoder: Decoder, frame: bytes) -> None:
     assert lines <= LINES_BASE + LINES_A_BYTE * len(frame), f"{decoder.name} runs {lines} lines"
 
 
-def hostile_frames(count: int, seed: int) -> CheckResult:
+def hostile_frames(count: int, seed: int) -> RunSeriesSummary:
     """`count` frames for every decoder; the first mistake ends it, with the smallest frame that shows it."""
     began_s = time.monotonic()
 
@@ -167,7 +167,7 @@ def hostile_frames(count: int, seed: int) -> CheckResult:
         failures.append(
             CheckFailure("\n".join([repr(error), *getattr(error, "__notes__", ())]), replay(NAME, count, seed))
         )
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
 
 
 if __name__ == "__main__":

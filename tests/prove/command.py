@@ -13,13 +13,13 @@ from typing import NoReturn
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
-from ops.lab.check_results import CheckResult, UnsupportedHost, show
+from ops.lab.check_results import RunSeriesSummary, UnsupportedHost, show
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit, leave_with
 from ops.terminal.output import JSON, TABLE, output_option
 from ops.terminal.streams import ready_streams
 
 
-def command(name: str, instrument: Callable[[int, int], CheckResult], *, count: int, what: str) -> click.Command:
+def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, count: int, what: str) -> click.Command:
     """The command of an instrument that is given a count and a seed. Exit code 4 if anything failed, 1 if
     the host does not permit it (the reason goes to stderr), 3 if something it needs could not be started."""
 

@@ -27,7 +27,7 @@ from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.state_digests import agreement
 from ops.cluster.status_polling import label, observe, process_names, unreadiness
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
-from ops.lab.check_results import CheckFailure, CheckResult, UnsupportedHost
+from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.consistency_check import drain, judge
 from ops.lab.drills.fault_trial import longest_gap_us
 from ops.lab.scratch_directory import free_base_port, scratch_directory
@@ -46,7 +46,7 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted"})
 """Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
-def upgrades(count: int, seed: int) -> CheckResult:
+def upgrades(count: int, seed: int) -> RunSeriesSummary:
     """`count` upgrades, from each of the releases in turn."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
@@ -59,7 +59,7 @@ def upgrades(count: int, seed: int) -> CheckResult:
             CheckFailure(f"from {release}: {wrong}", replay(NAME, count, seed, scratch.path)) for wrong in wrongs
         ]
         details |= {f"{release}: {what}": figure for what, figure in seen.items()}
-    return CheckResult(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:

@@ -19,7 +19,7 @@ from ops.cluster.directory import prepare
 from ops.cluster.launcher import running_cluster
 from ops.cluster.status_polling import observe
 from ops.lab.drills.environments import Link
-from ops.lab.drills.loopback_environment import LoopbackEnvironment
+from ops.lab.drills.loopback_environment import TcpRelayEnvironment
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import wait_for
@@ -135,6 +135,6 @@ def tapped(directory: Path, security: str, extra: Principal = FACULTY) -> Iterat
     ensure_keys(config, [extra])
     tap = Wiretap()
     with ExitStack() as stack:
-        lab = LoopbackEnvironment(directory, config, stack, tap)
+        lab = TcpRelayEnvironment(directory, config, stack, tap)
         cluster = stack.enter_context(running_cluster(directory, lab.config, lab.surroundings))
         yield Tapped(tap, config, lab.config, cluster.ready)

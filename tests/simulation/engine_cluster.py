@@ -11,7 +11,7 @@ from collections import deque
 from typing import Any
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder, decode_batch
-from es.engine.replica import EngineReplica
+from es.engine.replica import ExternalLogReplica
 from es.replication import events
 from es.replication.effects import WITNESS, Halt, PublishFrame, RoleChanged, SendAnswers, SendMessage
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated
@@ -108,7 +108,9 @@ class EngineCluster(FaultyCluster):
         node.disk.free_us = self.now_us
         self.connections[node.name] = Connection()
         rank = NAMES.index(node.name)
-        node.replica = EngineReplica(node.log, self.machines(), self.timing, self.clock(node.name), rank=rank, copies=2)
+        node.replica = ExternalLogReplica(
+            node.log, self.machines(), self.timing, self.clock(node.name), rank=rank, copies=2
+        )
         self._wake(node, node.lives)
 
     def _carry_out(self, node: SimulatedNode, effects: Any) -> None:

@@ -8,7 +8,7 @@ from concurrent.futures import ProcessPoolExecutor
 from typing import Final
 
 from es.testing.checker import InvariantViolation
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.prove.command import command, replay, start
 from tests.simulation.engine_cluster import run, run_forgetful
 
@@ -24,13 +24,13 @@ def broken(seed: int) -> str | None:
     return None
 
 
-def engine_schedules(count: int, seed: int) -> CheckResult:
+def engine_schedules(count: int, seed: int) -> RunSeriesSummary:
     """Schedules of `count` seeds from `seed` on."""
     began_s = time.monotonic()
     with ProcessPoolExecutor() as pool:
         found = zip(range(seed, seed + count), pool.map(broken, range(seed, seed + count), chunksize=8), strict=True)
         failures = tuple(CheckFailure(what, replay(NAME, 1, one)) for one, what in found if what is not None)
-    return CheckResult(NAME, count, failures, round(time.monotonic() - began_s, 1), {"seed": seed})
+    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), {"seed": seed})
 
 
 if __name__ == "__main__":

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from es.engine.backup import EngineBackup
-from es.engine.primary import EnginePrimary
-from es.engine.replica import EMPTY, EngineReplica
+from es.engine.backup import ExternalLogBackup
+from es.engine.primary import ExternalLogPrimary
+from es.engine.replica import EMPTY, ExternalLogReplica
 from es.replication.primary import PrimaryRole
 from es.testing.checker import InvariantViolation
 from tests.simulation.engine_cluster import WITHIN_US, begun, run, run_forgetful
@@ -33,12 +33,14 @@ def test_what_the_engine_forgets_is_put_back(seed: int) -> None:
 @pytest.mark.parametrize(
     ("schedule", "seed", "owner", "name", "instead"),
     [
-        pytest.param(run, 14, EnginePrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
-        pytest.param(run, 3, EnginePrimary, "required", ALONE, id="commits without the engine"),
+        pytest.param(run, 14, ExternalLogPrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
+        pytest.param(run, 3, ExternalLogPrimary, "required", ALONE, id="commits without the engine"),
         pytest.param(
-            run_forgetful, 1, EngineBackup, "_put_back", lambda reading, end_seq: None, id="nothing is put back"
+            run_forgetful, 1, ExternalLogBackup, "_put_back", lambda reading, end_seq: None, id="nothing is put back"
         ),
-        pytest.param(run_forgetful, 8, EngineReplica, "_confirmed_seq", DEAF, id="leading with less than others have"),
+        pytest.param(
+            run_forgetful, 8, ExternalLogReplica, "_confirmed_seq", DEAF, id="leading with less than others have"
+        ),
     ],
 )
 def test_a_missing_rule_is_noticed(

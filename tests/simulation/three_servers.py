@@ -16,7 +16,7 @@ from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad
-from ops.lab.check_results import CheckFailure, CheckResult
+from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.prove.command import command, replay, start
 
 SERVERS: Final = ("a", "b", "c")
@@ -91,7 +91,7 @@ class Schedule:
             self.cluster.wipe(name)
 
 
-def schedules(count: int, seed: int) -> CheckResult:
+def schedules(count: int, seed: int) -> RunSeriesSummary:
     """So many, from a seed on."""
     began_s = time.monotonic()
     failures = []
@@ -102,7 +102,9 @@ def schedules(count: int, seed: int) -> CheckResult:
             failures.append(
                 CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, one))
             )
-    return CheckResult("three_servers", count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed})
+    return RunSeriesSummary(
+        "three_servers", count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed}
+    )
 
 
 three_servers = command("simulation.three_servers", schedules, count=100, what=__doc__.partition("\n")[0])

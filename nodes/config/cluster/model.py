@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from es.replication.timing import ORDERS, IntervalConstraint
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.config.web import WebConfig
 
 MILLISECONDS_MAX = 3_600_000
@@ -231,7 +231,7 @@ class ClusterConfig:
     application: str = ROOMS
     parts: tuple[ServiceConfig, ...] = ()
     time_zone: str | None = None
-    engine: EngineConfig | None = None
+    engine: JetStreamConfig | None = None
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:

@@ -45,14 +45,14 @@ _UNREADABLE: Final = 3
 """The child's exit status after it has written an error message to stdout."""
 
 
-class SheetMetadata(NamedTuple):
+class MergedAndFormulaCells(NamedTuple):
     """A sheet's merged ranges, as pairs of first and last cell, and its formula cells without a cached result."""
 
     merged: Sequence[tuple[Place, Place]] = ()
     unsolved: Sequence[Place] = ()
 
 
-def beside_values(book: ZipFile) -> Mapping[str, SheetMetadata]:
+def beside_values(book: ZipFile) -> Mapping[str, MergedAndFormulaCells]:
     """Return the merged ranges and unevaluated formulas by sheet name.
 
     The result is empty for XLSB files, because the programs that write them always store formula results.
@@ -62,14 +62,14 @@ def beside_values(book: ZipFile) -> Mapping[str, SheetMetadata]:
     return dict(_xlsx_sheets(book)) if "xl/workbook.xml" in book.namelist() else {}
 
 
-def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, SheetMetadata]]:
+def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, MergedAndFormulaCells]]:
     with book.open("content.xml") as content:
         merged: list[tuple[Place, Place]] = []
         unevaluated: list[Place] = []
         row = 0
         for _, element in iterparse(content):
             if element.tag == f"{_TABLE}table":
-                yield element.get(f"{_TABLE}name", ""), SheetMetadata(merged, unevaluated)
+                yield element.get(f"{_TABLE}name", ""), MergedAndFormulaCells(merged, unevaluated)
                 merged, unevaluated, row = [], [], 0
             elif element.tag == f"{_TABLE}table-row":
                 for column, cell in _ods_cells(element):
@@ -93,11 +93,14 @@ def _number(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
 
 
-def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetMetadata]]:
+def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, MergedAndFormulaCells]]:
     files = {rel.get("Id"): rel.get("Target", "") for rel in fromstring(book.read("xl/_rels/workbook.xml.rels"))}
     for sheet in fromstring(book.read("xl/workbook.xml")).findall(".//{*}sheet"):
         file = next(files[value] for name, value in sheet.items() if name.endswith("}id"))
-        yield sheet.get("name", ""), SheetMetadata(unsolved=[*_unsolved(book, posixpath.join("/xl", file).lstrip("/"))])
+        yield (
+            sheet.get("name", ""),
+            MergedAndFormulaCells(unsolved=[*_unsolved(book, posixpath.join("/xl", file).lstrip("/"))]),
+        )
 
 
 def _unsolved(book: ZipFile, file: str) -> Iterator[Place]:
@@ -152,13 +155,13 @@ def _sheets(data: bytes) -> list[Sheet]:
     book = CalamineWorkbook.from_filelike(file)
     details = beside_values(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetMetadata())))
+        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, MergedAndFormulaCells())))
         for sheet in book.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
 
 
-def _rows(sheet: Any, details: SheetMetadata) -> list[tuple[int, list[Any]]]:
+def _rows(sheet: Any, details: MergedAndFormulaCells) -> list[tuple[int, list[Any]]]:
     """Return a sheet's non-empty rows, repeating the text of a vertically merged cell in each row that it spans."""
     rows = [[_cell(value) for value in values] for values in sheet.to_python(skip_empty_area=False)]
     for row, column in details.unsolved:

@@ -40,7 +40,7 @@ class _DigestJob(NamedTuple):
     log_time_us: int
 
 
-class StateDigests:
+class DigestManager:
     """The state digests of one server. Call `on_turn` several times per second.
 
     `servers` names all configured servers. An application without `layout` or `to_plain` gets no digests.

@@ -8,13 +8,13 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from nodes.replication.digests.manager import StateDigests
+from nodes.replication.digests.manager import DigestManager
 
 
 class DigestMetrics(Collector):
     """Export the `rsm_state_…` metrics of server `node`. The exporter's thread calls `collect`, which only reads."""
 
-    def __init__(self, node: str, digests: StateDigests) -> None:
+    def __init__(self, node: str, digests: DigestManager) -> None:
         self._node = node
         self._digests = digests
 

@@ -29,7 +29,7 @@ SLACK_US: Final = 2_000_000
 """A program's minimum timeout, and the margin that its maximum timeout adds to the faculty's reply deadline."""
 
 
-class PendingRequest(NamedTuple):
+class RequestToSend(NamedTuple):
     """A request that a client will send, and the faculty to send it to."""
 
     faculty: FacultyConfig
@@ -38,7 +38,7 @@ class PendingRequest(NamedTuple):
 
 def run_crowd(
     config: ClusterConfig,
-    wishes: Iterable[PendingRequest],
+    wishes: Iterable[RequestToSend],
     in_flight_max: int,
     context: Context,
     security_of: Callable[[int], SocketSecurity],
@@ -74,7 +74,7 @@ class _ConcurrentRunner:
     def __init__(
         self,
         config: ClusterConfig,
-        requests: Iterable[PendingRequest],
+        requests: Iterable[RequestToSend],
         in_flight_max: int,
         context: Context,
         security_of: Callable[[int], SocketSecurity],
@@ -127,7 +127,7 @@ class _ConcurrentRunner:
 class _ProgramCall:
     """A program that sends a single request and retries it as necessary."""
 
-    def __init__(self, runner: _ConcurrentRunner, pending: PendingRequest) -> None:
+    def __init__(self, runner: _ConcurrentRunner, pending: RequestToSend) -> None:
         self._runner = runner
         self._faculty, self._request = pending
         self._socket: Socket | None = None

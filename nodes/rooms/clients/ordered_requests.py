@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop, drain
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, PendingRequest
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from nodes.transport import sockets
 from nodes.transport.encoding import Encoding
@@ -34,11 +34,11 @@ class _SentRequest(NamedTuple):
 
 
 def ask_in_order(
-    wishes: Sequence[PendingRequest],
+    wishes: Sequence[RequestToSend],
     answer_ms: int,
     context: Context,
     security_of: Callable[[int], SocketSecurity],
-    at_once_max: Callable[[PendingRequest], int],
+    at_once_max: Callable[[RequestToSend], int],
     on_result: Callable[[int, Res], bool],
     *,
     stops_on_signals: bool = False,
@@ -68,11 +68,11 @@ class _OrderedPipeline:
 
     def __init__(
         self,
-        requests: Sequence[PendingRequest],
+        requests: Sequence[RequestToSend],
         answer_us: int,
         context: Context,
         security_of: Callable[[int], SocketSecurity],
-        at_once_max: Callable[[PendingRequest], int],
+        at_once_max: Callable[[RequestToSend], int],
         on_result: Callable[[int, Res], bool],
     ) -> None:
         self.loop = Loop()
@@ -124,13 +124,13 @@ class _OrderedPipeline:
         self._disconnect()
         self.loop.close()
 
-    def _may_send(self, pending: PendingRequest) -> bool:
+    def _may_send(self, pending: RequestToSend) -> bool:
         if not self._in_flight:
             return True
         is_same = self._requests[self._oldest.position].faculty.id == pending.faculty.id
         return is_same and not self._to_retry and len(self._in_flight) < self._at_once_max(pending)
 
-    def _send(self, pending: PendingRequest) -> None:
+    def _send(self, pending: RequestToSend) -> None:
         faculty = pending.faculty
         socket = self._sockets.get(faculty.id)
         if socket is None:
@@ -168,6 +168,6 @@ class _OrderedPipeline:
             self._should_continue = False
 
 
-def _id_of(pending: PendingRequest) -> str:
+def _id_of(pending: RequestToSend) -> str:
     assert pending.request.transaction_id is not None, "a request needs a transaction id so that it can be retried"
     return pending.request.transaction_id

@@ -37,7 +37,7 @@ from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_queues import BACKLOG_FULL, ProgramQueues, ReplyRoute
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.faculty.unreachable_servers import UnreachableServers
-from nodes.rooms.latency_file import TimingWriter
+from nodes.rooms.latency_file import LatencyFileWriter
 from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import program_id_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
@@ -120,7 +120,7 @@ class FacultyShell:
             lambda session: self._programs.refuse_if_revoked(session),
             pattern,
         )
-        self._timings = TimingWriter(faculty.data)
+        self._timings = LatencyFileWriter(faculty.data)
         self._reach = UnreachableServers(config.servers)
         self._make_uplink = make_uplink
         self.calls = Reconnector(loop, context)

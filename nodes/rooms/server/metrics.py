@@ -30,7 +30,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.history.latency import Measured
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.state.term import Occupancy, Term
+from projections.rooms.state.term import OccupancyCounts, Term
 
 OVERLOAD: Final = "OVERLOAD"
 """Code of the alert that this server raises when it refuses too many requests."""
@@ -223,7 +223,7 @@ def _by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricF
     return family
 
 
-def _occupancy(term: Term) -> tuple[Occupancy, Occupancy]:
+def _occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
     """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
     read = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):

@@ -164,7 +164,7 @@ def text_of(room: Room) -> str:
     return _SEPARATOR.join((room.id, room.kind, room.building, str(room.seats), *room.labels))
 
 
-class _ReservedRooms(NamedTuple):
+class _FacultyRooms(NamedTuple):
     """The rooms reserved for one faculty."""
 
     faculty_id: int
@@ -173,7 +173,7 @@ class _ReservedRooms(NamedTuple):
 
 
 _RESERVED_ROOMS: Final = declare(
-    _ReservedRooms, None,
+    _FacultyRooms, None,
     Field("faculty_id", "faculty_id", ID),
     Field("facultad", "faculty", NAME),
     Field("aulas", "rooms", ROOM_IDS),
@@ -223,7 +223,7 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
 def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
     joined = {room.id: list(room.parts) for room in rooms if room.parts}
     reserved = [
-        write(_RESERVED_ROOMS, _ReservedRooms(*faculty, tuple(rooms[position].id for position in positions)))
+        write(_RESERVED_ROOMS, _FacultyRooms(*faculty, tuple(rooms[position].id for position in positions)))
         for faculty, positions in kept_rooms(rooms)
     ]
     more = {"unidas": joined, "reservadas": reserved}

@@ -62,7 +62,7 @@ def host_of(process: str) -> str:
     return process.removeprefix("server-") if process.startswith("server-") else "c"
 
 
-class PlainEnvironment:
+class DirectLinkEnvironment:
     """A test environment whose processes connect directly on this host, so links cannot be blocked."""
 
     def __init__(self, config: ClusterConfig) -> None:
@@ -85,7 +85,7 @@ class PlainEnvironment:
 def plain_lab(directory: Path, profile: str, faculties: int, *, engine: bool = False) -> Iterator[DrillEnvironment]:
     """Set up a cluster whose processes connect directly on this host."""
     with on_this_host(directory, profile, faculties, engine=engine) as config:
-        yield PlainEnvironment(config)
+        yield DirectLinkEnvironment(config)
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, PlainEnvironment, host_of, on_this_host
+from ops.lab.drills.environments import ENDPOINTS, DirectLinkEnvironment, DrillEnvironment, Link, host_of, on_this_host
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
 LinkTap: TypeAlias = Callable[[Link, Direction, bytes], bytes]
@@ -25,7 +25,7 @@ def _pass_through(_link: Link, _way: Direction, data: bytes) -> bytes:
     return data
 
 
-class LoopbackEnvironment(PlainEnvironment):
+class TcpRelayEnvironment(DirectLinkEnvironment):
     """A test environment with a relay on each link of this host. `tap` may modify the relayed bytes."""
 
     def __init__(self, directory: Path, config: ClusterConfig, stack: ExitStack, tap: LinkTap = _pass_through) -> None:
@@ -84,4 +84,4 @@ class LoopbackEnvironment(PlainEnvironment):
 def loopback_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
     """Set up a cluster with relays on this host, and close the relays on exit."""
     with on_this_host(directory, profile, faculties) as config, ExitStack() as stack:
-        yield LoopbackEnvironment(directory, config, stack)
+        yield TcpRelayEnvironment(directory, config, stack)

@@ -17,7 +17,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render
-from nodes.rooms.clients.concurrent_requests import PendingRequest
+from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.cluster.status_polling import fetch_status
 from ops.lab.consistency_check import at_rest
@@ -29,7 +29,7 @@ from ops.log.reader import committed, opened
 from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.export import EventExporter
-from projections.rooms.history.latency import DEFINITE, FinalReply, RequestTimings, key_of
+from projections.rooms.history.latency import DEFINITE, FinalReply, LatencyReadModel, key_of
 
 SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02
@@ -52,7 +52,7 @@ def cp2(stage: LoadDriver) -> AcceptanceResult:
     """Check that concurrent requests from all programs are answered and that no room is granted twice."""
     term = _term("CP2")
     requests = [
-        PendingRequest(faculty, ProgramRequest(name, 3, 1, term))
+        RequestToSend(faculty, ProgramRequest(name, 3, 1, term))
         for faculty in stage.config.faculties for name in faculty.programs.values()
     ]  # fmt: skip
     results = stage.ask(requests, len(requests))
@@ -147,7 +147,7 @@ def cp10(stage: LoadDriver, directory: Path) -> AcceptanceResult:
                 relay.restore()
 
         with _in_background(cut_and_restore):
-            [result] = stage.ask([PendingRequest(faculty, request)], 1)
+            [result] = stage.ask([RequestToSend(faculty, request)], 1)
         _await_quiescence(stage)
         times = _times_confirmed(stage, result)
     return AcceptanceResult("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
@@ -165,11 +165,11 @@ def _ask(stage: LoadDriver, faculty: FacultyConfig, term: str, *rooms: tuple[int
     return results
 
 
-def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[PendingRequest]:
+def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[RequestToSend]:
     """Build a request for each (classrooms, labs) pair, cycling through the faculty's programs."""
     names = list(faculty.programs.values()) or [faculty.name]
     return [
-        PendingRequest(faculty, ProgramRequest(names[number % len(names)], *asked, term))
+        RequestToSend(faculty, ProgramRequest(names[number % len(names)], *asked, term))
         for number, asked in enumerate(rooms)
     ]
 
@@ -214,7 +214,7 @@ def _times_confirmed(stage: LoadDriver, result: FinalReply) -> int:
 
 def _count_logged(data: Path, results: Sequence[FinalReply]) -> int:
     """Count the results that a server's log records with the same status."""
-    model = RequestTimings(len(results) * 2 + 1_000_000)
+    model = LatencyReadModel(len(results) * 2 + 1_000_000)
     with opened(data) as log:
         for batch in committed(log):
             model.feed(batch)

@@ -12,7 +12,7 @@ from ops.lab.report.run_record import LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
-from projections.rooms.history.latency import RequestLatency, RequestTimings
+from projections.rooms.history.latency import LatencyReadModel, RequestLatency
 
 Plain = dict[str, Any]
 
@@ -41,7 +41,7 @@ class RequestGroup(NamedTuple):
     requests: Sequence[RequestLatency]
 
 
-def figures(config: ClusterConfig, model: RequestTimings, run: RunRecord | None, rooms: Sequence[Plain]) -> Plain:
+def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | None, rooms: Sequence[Plain]) -> Plain:
     """Return all data of a report. Durations are in milliseconds, and timeline positions are relative to the kill."""
     requests = list(model.requests.values())
     cells = _cells_of_run(run, requests) if run is not None else _cells_by_pattern(requests)

@@ -12,12 +12,12 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.latency_file import read_timings
 from ops.cluster.directory import write_whole
 from ops.log.reader import committed, furthest, logs_here, opened
-from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencySource, RequestTimings
+from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencyReadModel, LatencySource
 
 TIMINGS_FILE: Final = "timings.json"
 
 
-def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalReply]) -> RequestTimings:
+def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalReply]) -> LatencyReadModel:
     """Return the timings read model, updated from the longest committed log and all timing files on this host.
 
     The model is cached in `keep_in`. May raise `LogError` or `OSError`.
@@ -45,22 +45,22 @@ def longest_log(config: ClusterConfig) -> Path:
     return furthest(logs_here(config))
 
 
-def _load_cached(path: Path, log: LmdbLog) -> RequestTimings:
+def _load_cached(path: Path, log: LmdbLog) -> LatencyReadModel:
     """Load the cached model if it matches this log, and otherwise return an empty one."""
     try:
-        model = RequestTimings.from_plain(json.loads(path.read_text(encoding="utf-8")))
+        model = LatencyReadModel.from_plain(json.loads(path.read_text(encoding="utf-8")))
     except (OSError, ValueError, KeyError, TypeError):
-        return RequestTimings()
+        return LatencyReadModel()
     seq = model.checkpoint.seq
     if seq == 0:
         return model
     batch = next(log.batches(seq), None)
     return model if batch is not None and (batch.last_seq, batch.hash) == (seq, model.checkpoint.hash) else (
-        RequestTimings()
+        LatencyReadModel()
     )  # fmt: skip
 
 
-def _add_timings(model: RequestTimings, kind: str, name: str, data: Path) -> None:
+def _add_timings(model: LatencyReadModel, kind: str, name: str, data: Path) -> None:
     found = read_timings(data)
     if found is not None:
         source = LatencySource(kind, name, found.since_us)

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import PendingRequest, run_crowd
+from nodes.rooms.clients.concurrent_requests import RequestToSend, run_crowd
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
@@ -42,7 +42,7 @@ class LoadDriver:
 
     def ask(
         self,
-        wishes: Iterable[PendingRequest],
+        wishes: Iterable[RequestToSend],
         in_flight_max: int,
         on_told: Callable[[FinalReply], None] = lambda _: None,
     ) -> list[FinalReply]:
@@ -62,11 +62,11 @@ class LoadDriver:
         """Return the faculties that use the given messaging pattern."""
         return [faculty for faculty in self.config.faculties if faculty.pattern == pattern]
 
-    def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[PendingRequest]:
+    def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[RequestToSend]:
         """Build `count` requests, spread over all programs and over as many terms as are needed to fit them."""
         programs = [(faculty, name) for faculty in self.config.faculties for name in faculty.programs.values()]
         return [
-            PendingRequest(faculty, ProgramRequest(name, classrooms, labs, f"{term_prefix}-{number // TERM_REQUESTS}"))
+            RequestToSend(faculty, ProgramRequest(name, classrooms, labs, f"{term_prefix}-{number // TERM_REQUESTS}"))
             for number in range(count)
             for faculty, name in [programs[number % len(programs)]]
         ]

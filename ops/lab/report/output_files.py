@@ -14,7 +14,7 @@ from ops.lab.report import tables
 from ops.lab.report.html_page import page
 from ops.lab.report.translations import words_of
 from ops.terminal.output import write_csv
-from projections.rooms.history.latency import COLUMNS, RequestTimings
+from projections.rooms.history.latency import COLUMNS, LatencyReadModel
 
 PAGE, FIGURES = "report.html", "report.json"
 TABLE3, LEGS, USAGE, REQUESTS = "table3.csv", "legs.csv", "usage.csv", "requests.csv"
@@ -25,7 +25,7 @@ LEG_COLUMNS: Final = (
 USAGE_COLUMNS: Final = ("process", "at_us", "cpu_percent", "resident_mb")
 
 
-def write_files(directory: Path, figures: Mapping[str, Any], model: RequestTimings, language: str) -> None:
+def write_files(directory: Path, figures: Mapping[str, Any], model: LatencyReadModel, language: str) -> None:
     """Write all report files, replacing any existing ones. Raise `OSError` on failure."""
     words = words_of(language)
     directory.mkdir(parents=True, exist_ok=True)

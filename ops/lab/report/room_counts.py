@@ -9,7 +9,7 @@ from typing import Any, Final
 from es.machine import Event
 from ops.log.reader import committed, opened
 from projections.rooms.machine import NAME
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 
 TERMS_SHOWN: Final = 8
 
@@ -19,7 +19,7 @@ def rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[dict[str
 
     `names` maps the terms to their display names. If it is None, the newest `TERMS_SHOWN` terms are used.
     """
-    inventory = Inventory()
+    inventory = WriteModel()
     with opened(data) as log:
         for batch in committed(log):
             for entry in batch.entries:

@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.concurrent_requests import PendingRequest
+from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.report.run_record import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
@@ -43,7 +43,7 @@ def rounds(stage: LoadDriver, columns: Iterable[LoadSpec], repeat: int) -> Itera
         for load in columns:
             term = f"{load.pattern}-{load.classrooms}-{load.labs}-{number}"
             requests = [
-                PendingRequest(faculty, ProgramRequest(name, load.classrooms, load.labs, term))
+                RequestToSend(faculty, ProgramRequest(name, load.classrooms, load.labs, term))
                 for faculty in stage.faculties(load.pattern)[:FACULTIES]
                 for name in list(faculty.programs.values())[:FACULTIES]
             ]

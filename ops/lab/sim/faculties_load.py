@@ -63,7 +63,7 @@ class SimulatedProgram:
     is_done: bool = True
 
 
-class FacultiesLoad:
+class EndToEndLoad:
     """A workload with one faculty per entry in `PATTERNS`, `PROGRAMS` programs each, and random faculty faults."""
 
     def __init__(self, seed: int) -> None:

@@ -10,7 +10,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
 from nodes.rooms.clients.program_client import RequestRetryState
-from nodes.rooms.faculty.core import FacultyCore, _Seen
+from nodes.rooms.faculty.core import FacultyCore, _LastHeartbeat
 from nodes.rooms.faculty.effects import Effect, SavePrograms
 from nodes.rooms.faculty.transaction import Transaction
 from nodes.rooms.server.frontend_core import FrontendCore
@@ -39,7 +39,7 @@ def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = Non
 
 def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
     seen = self._seen
-    self._seen = {name: _Seen(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
+    self._seen = {name: _LastHeartbeat(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
     effects = _follow(self, now)
     self._seen = seen
     return effects

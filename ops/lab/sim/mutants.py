@@ -23,8 +23,8 @@ from projections.rooms.domain.transaction_ids import act_key, request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state import inventory
 from projections.rooms.state.holds import Holds
-from projections.rooms.state.inventory import Inventory
-from projections.rooms.state.outcomes import TermOperation, TransactionOutcome, pack_act
+from projections.rooms.state.inventory import WriteModel
+from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome, pack_act
 from projections.rooms.state.term import RoomSet, Term, Timetable
 
 _decide = RoomsMachine.decide
@@ -62,7 +62,7 @@ def _first_parts_of(
 
 
 def _check_nothing(
-    state: Inventory, term: Term, trial: corrections.FreeRooms, position: int, free: int, hours: Hours
+    state: WriteModel, term: Term, trial: corrections.FreeRooms, position: int, free: int, hours: Hours
 ) -> None:
     """Treat every room as free."""
 
@@ -82,11 +82,11 @@ def _free_or_shared(self: corrections.FreeRooms, hours: Hours) -> int:  # noqa: 
     return self.free | self.timetable.rooms
 
 
-def _forget_results(self: Inventory, actor: str, request_id: str | bytes) -> None:
+def _forget_results(self: WriteModel, actor: str, request_id: str | bytes) -> None:
     """Never find an earlier result for a request."""
 
 
-def _remember_newest(self: Inventory, event: Event, act: TermOperation) -> None:
+def _remember_newest(self: WriteModel, event: Event, act: TermCommandOutcome) -> None:
     key = act_key(event.actor, event.request_id)
     if self.sessions.get(key) is None:
         self.sessions.add(act.term, key, pack_act(act))
@@ -96,7 +96,7 @@ def _extend_nothing(self: Holds, by_us: int) -> None:
     """Leave the deadlines unchanged."""
 
 
-def _repeat_without_compare(state: Inventory, command: Reserve, kept: TransactionOutcome) -> Decision:
+def _repeat_without_compare(state: WriteModel, command: Reserve, kept: TransactionOutcome) -> Decision:
     return ReadResult(reserve._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
 
 
@@ -132,7 +132,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     ),
     "repeated change done twice": Mutant(
         "A10", "a correction that is sent again is carried out again",
-        ((Inventory, "act", _forget_results), (Inventory, "_store_command", _remember_newest)),
+        ((WriteModel, "act", _forget_results), (WriteModel, "_store_command", _remember_newest)),
     ),
     "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_ts),)),
     "deadlines not extended": Mutant(

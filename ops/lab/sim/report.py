@@ -1,4 +1,4 @@
-"""Print simulator results as text or as a JSON `CheckResult`."""
+"""Print simulator results as text or as a JSON `RunSeriesSummary`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import click
 
 from es.testing.directed_schedules import DIRECTED
 from ops.lab import check_results
-from ops.lab.check_results import CheckResult
+from ops.lab.check_results import RunSeriesSummary
 from ops.lab.sim.mutant_search import MutantResult
 from ops.lab.sim.revision import revision
 from ops.lab.sim.shrink import ShrinkResult
@@ -67,7 +67,7 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
             for name in survivors
         )
         details = {"commit": revision(), "seeds": seeds, "mutants": rows}
-        check_results.show(CheckResult("mutants", len(rows), failures, round(seconds, 1), details), output)
+        check_results.show(RunSeriesSummary("mutants", len(rows), failures, round(seconds, 1), details), output)
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
     by_seed = sum(result.seeded is not None for result in found)
@@ -83,7 +83,7 @@ def _show_json(
     runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, details: Mapping[str, Any]
 ) -> None:
     failures = () if failure is None else (check_results.CheckFailure(str(failure), failure.replay(mutant)),)
-    check_results.show(CheckResult(NAME, runs, failures, round(seconds, 1), details), JSON)
+    check_results.show(RunSeriesSummary(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
 def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:

@@ -18,12 +18,12 @@ from es.testing.ledger_workload import LedgerLoad
 from es.testing.mutants import applied
 from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
-from ops.lab.sim.faculties_load import FacultiesLoad
+from ops.lab.sim.faculties_load import EndToEndLoad
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
 from ops.lab.sim.small_rooms_config import machine, machine_with_joined_rooms
-from ops.lab.sim.terms_load import TermsLoad
+from ops.lab.sim.terms_load import OperatorChangesLoad
 from projections.chat.registry import GroupRegistry
 
 LEDGER = "ledger"
@@ -35,8 +35,8 @@ CHAT = "chat"
 LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
     LEDGER: (lambda: (Ledger(),), LedgerLoad),
     ROOMS: (lambda: (machine(),), RoomsLoad),
-    FACULTIES: (lambda: (machine(),), FacultiesLoad),
-    TERMS: (lambda: (machine_with_joined_rooms(),), TermsLoad),
+    FACULTIES: (lambda: (machine(),), EndToEndLoad),
+    TERMS: (lambda: (machine_with_joined_rooms(),), OperatorChangesLoad),
     CHAT: (lambda: (GroupRegistry(),), ChatLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""

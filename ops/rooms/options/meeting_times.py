@@ -11,11 +11,11 @@ def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:
     """Parse `--when` and print its interpretation to stderr. Return () if it is absent; raise UsageError if invalid."""
     if when is None:
         return ()
-    from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
+    from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 
     try:
         hours = MeetingTimeParser([when]).read(when)
-    except AmbiguousText as unclear:
+    except TimeParseError as unclear:
         raise click.UsageError(f"--when {when}: {unclear}") from None
     every = f"weeks {', '.join(week_texts(weeks))}" if weeks else "every week"
     click.echo(f"{every}   {hours_in_short(hours)}", err=True)

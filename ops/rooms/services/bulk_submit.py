@@ -181,7 +181,7 @@ class BulkSubmission:
                     self._send_first(first, sockets)
                 else:
                     line = [
-                        concurrent_requests.PendingRequest(config.faculty(wish.faculty_id), self._request(wish))
+                        concurrent_requests.RequestToSend(config.faculty(wish.faculty_id), self._request(wish))
                         for wish in wishes
                     ]
                     ask_in_order(
@@ -204,7 +204,7 @@ class BulkSubmission:
         asked = wish.program, wish.classrooms, wish.labs, self._sender.term, wish.transaction_id
         return ProgramRequest(*asked, fit=wish.fit)
 
-    def _at_once_max(self, wish: concurrent_requests.PendingRequest) -> int:
+    def _at_once_max(self, wish: concurrent_requests.RequestToSend) -> int:
         """Return how many requests may be in flight.
 
         The limit is one if the faculty or server may reorder requests, and for requests with meeting times until a

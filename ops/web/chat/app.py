@@ -21,8 +21,8 @@ from ops.web import live_updates, sessions
 from ops.web.chat import landing_page
 from ops.web.chat.authentication import SESSION_S, ChatUserSessions
 from ops.web.chat.landing_page import page_path
-from ops.web.chat.message_history import StoredMessages
-from ops.web.chat.open_pages import OpenPages
+from ops.web.chat.message_history import MessageHistoryReader
+from ops.web.chat.open_pages import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import form_of
 from ops.web.server import NavigationEntry, WebApp, page, texts_in
@@ -35,9 +35,9 @@ TRY_LATER: Final = 1013
 
 def part(shared: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
-    people, open_pages = ChatUserSessions(shared.place), OpenPages()
+    people, open_pages = ChatUserSessions(shared.place), OpenPageLimiter()
     sockets: Sockets
-    stored: StoredMessages
+    stored: MessageHistoryReader
 
     def signed_in(connection: HTTPConnection) -> Principal | None:
         """Return the principal authenticated for this page by the university's proxy or a session cookie, if any."""
@@ -88,7 +88,7 @@ def part(shared: SharedChatState) -> WebApp:
     async def running(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, stored
         with open_sockets() as sockets:
-            stored = StoredMessages(shared.place.config, sockets)
+            stored = MessageHistoryReader(shared.place.config, sockets)
             shared.announcer.start(sockets)
             yield
             await shared.announcer.stop()

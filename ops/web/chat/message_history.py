@@ -21,7 +21,7 @@ AGAIN_S: Final = 0.3
 """Delay between read attempts. The two stores that answer may not yet have a message that two others accepted."""
 
 
-class StoredMessages:
+class MessageHistoryReader:
     """Reader of stored messages, shared by all pages."""
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:

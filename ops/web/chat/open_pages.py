@@ -13,7 +13,7 @@ KEPT_S: Final = 60.0
 """How long after closing a page a person can still reopen one when the limit has been reached."""
 
 
-class OpenPages:
+class OpenPageLimiter:
     """Count open pages per person. At PAGES_MAX, new people are refused, but those already connected are not."""
 
     def __init__(self) -> None:

@@ -14,7 +14,7 @@ from ops.text.room_ranges import TO, shortened
 from ops.text.times import times_in_words, weeks_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import in_order
@@ -50,10 +50,10 @@ class ProgramSchedule(NamedTuple):
     later: Sequence[ScheduleDay]
 
 
-class ProgramRooms:
+class ProgramScheduleCache:
     """Cache every program's schedule, computed from the read model of `follower` without querying a server."""
 
-    def __init__(self, follower: LogFollower, plans: RoomMaps, programs: Iterable[str]) -> None:
+    def __init__(self, follower: LogFollower, plans: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
         self._history, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
         self._meetings: Mapping[str, Sequence[Meeting]] = {}

@@ -27,7 +27,7 @@ from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_rooms import rooms_named
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.sign_in_codes import web_directory
 from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.queries.event_log import LogEvent
@@ -54,7 +54,7 @@ AGAIN_S: Final = 2.0
 class RoomAnnouncer:
     """Background task that posts chat announcements for the log events that `follower` reads."""
 
-    def __init__(self, follower: LogFollower, plans: RoomMaps, place: ChatLocation) -> None:
+    def __init__(self, follower: LogFollower, plans: RoomMapBuilder, place: ChatLocation) -> None:
         self._follower, self._plans, self._place = follower, plans, place
         self._path: Path = web_directory(place.campus) / "announced"
         self._task: asyncio.Task[None]

@@ -26,8 +26,8 @@ from nodes.keys.principals import Principal
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, ChatLocation
 from ops.chat.censor_notes import notes_of, take_note
 from ops.text.translations import Translations, clock, moment
-from ops.web.chat.message_history import StoredMessages
-from ops.web.chat.program_rooms import ProgramRooms, ProgramSchedule
+from ops.web.chat.message_history import MessageHistoryReader
+from ops.web.chat.program_rooms import ProgramSchedule, ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
 
@@ -56,7 +56,7 @@ class SharedChatState(NamedTuple):
     """Objects shared by all open chat pages."""
 
     place: ChatLocation
-    rooms: ProgramRooms
+    rooms: ProgramScheduleCache
     announcer: RoomAnnouncer
     sendings: SendDeduplicator
 
@@ -70,7 +70,7 @@ class WebSocketSession:
         who: Principal,
         shared: SharedChatState,
         sockets: Sockets,
-        stored: StoredMessages,
+        stored: MessageHistoryReader,
         say: Translations,
     ) -> None:
         """Create the chat client for the role of `who`. Raises KeysError."""

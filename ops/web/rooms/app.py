@@ -28,13 +28,13 @@ from ops.web.rooms.pages import (
     utilization,
     week,
 )
-from ops.web.rooms.views.room_map import RoomMaps, publish
+from ops.web.rooms.views.room_map import RoomMapBuilder, publish
 from ops.web.server import NavigationEntry, WebApp
 
 
 def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the rooms pages for the cluster in `directory`. The follower runs for as long as they are served."""
-    plans, proofs, acts = RoomMaps(follower, config), LogVerifier(config), CommandSender(config, follower)
+    plans, proofs, acts = RoomMapBuilder(follower, config), LogVerifier(config), CommandSender(config, follower)
     uploads: Uploads[ImportJob] = Uploads()
 
     @asynccontextmanager

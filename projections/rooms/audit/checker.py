@@ -16,7 +16,7 @@ from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
 from projections.rooms.audit.observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
-from projections.rooms.audit.observations import SETTLED, EventKey, name_of, what_was_seen
+from projections.rooms.audit.observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
 from projections.rooms.audit.observations import ObservedAllocation as ObservedAllocation
 from projections.rooms.audit.observations import ObservedResult as ObservedResult
 from projections.rooms.audit.observations import ObservedTermChange as ObservedTermChange
@@ -148,7 +148,7 @@ class _Term:
                 self.free.add(room)
 
 
-class _EventSeen(NamedTuple):
+class _ReceiptEvent(NamedTuple):
     """The logged event that a receipt refers to.
 
     `names` maps former room names to current ones, because a retried request is answered with the current names.
@@ -156,7 +156,7 @@ class _EventSeen(NamedTuple):
 
     epoch: int
     hash: str
-    named: EventKey
+    named: ReceiptMatchKey
     names: Mapping[str, str]
 
 
@@ -189,7 +189,7 @@ class RoomsChecker:
         self._names: set[str] = set()
         self._term_of: dict[Transaction, _Term] = {}
         self._receipts = receipts
-        self._seen_events: dict[int, _EventSeen] = {}
+        self._seen_events: dict[int, _ReceiptEvent] = {}
 
     def broken_by(self, batch: Batch) -> list[BrokenRule]:
         """Check the next batch, and return the rules that it breaks. They are also added to `violations`."""
@@ -219,14 +219,14 @@ class RoomsChecker:
                 self._catalogs[record.catalog_id] = _catalog_of(record)
             case events.TermOpened():
                 self._open(record)
-                self._keep_if_seen(batch, EventKey(SETTLED, record.term))
+                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, record.term))
             case events.TermRelisted():
                 self._relist(record)
-                self._keep_if_seen(batch, EventKey(SETTLED, self._terms[record.number].name))
+                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
                 self._correct(record)
                 term = self._terms[record.number]
-                self._keep_if_seen(batch, EventKey(SETTLED, term.name, self._changes(record)), term.names)
+                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, term.name, self._changes(record)), term.names)
             case events.TermClosed():
                 self._close_term(record, batch)
 
@@ -313,7 +313,7 @@ class RoomsChecker:
         active = term.confirmed.values()
         classrooms = sum(len(allocation.single_classrooms) for allocation in active)
         counts = classrooms, sum(len(allocation.single_labs) for allocation in active), len(term.held)
-        self._keep_if_seen(batch, EventKey("TermClosed", term.name, counts))
+        self._keep_if_seen(batch, ReceiptMatchKey("TermClosed", term.name, counts))
 
     def _transaction(self, record: Any, entry: LogEntry, batch: Batch) -> None:
         transaction, kind = (record.faculty_id, transaction_id_of(entry.request_id)), type(record)
@@ -327,14 +327,14 @@ class RoomsChecker:
             self._reserve(term, transaction, record, batch.ts_us + record.hold_ms * 1_000)
         elif kind is events.Denied:
             self._end(term, transaction)
-            self._keep_if_seen(batch, EventKey("Denied", transaction))
+            self._keep_if_seen(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
         elif (released := term.confirmed.take(transaction)) is None:
             self._broken("one-outcome", f"{name_of(transaction)} is released but not confirmed")
         else:
             term.give_back(released)
-            self._keep_if_seen(batch, EventKey("Released", transaction))
+            self._keep_if_seen(batch, ReceiptMatchKey("Released", transaction))
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
             self._check_conservation(term)
 
@@ -395,11 +395,11 @@ class RoomsChecker:
             self._broken("expiry", f"{name_of(transaction)} is {kind.__name__} {late} its deadline")
         if kind is not events.Confirmed:
             term.give_back(allocation)
-            self._keep_if_seen(batch, EventKey(kind.__name__, transaction))
+            self._keep_if_seen(batch, ReceiptMatchKey(kind.__name__, transaction))
             return
         term.confirmed.put(transaction, allocation)
         if self._receipts:
-            self._keep_if_seen(batch, EventKey("Confirmed", transaction, allocation.by_kind()), term.names)
+            self._keep_if_seen(batch, ReceiptMatchKey("Confirmed", transaction, allocation.by_kind()), term.names)
 
     def _end(self, term: _Term, transaction: Transaction) -> None:
         if transaction in term.ended:
@@ -423,11 +423,11 @@ class RoomsChecker:
             for allocation in term.held.values():
                 allocation.deadline_us += by_us
 
-    def _keep_if_seen(self, batch: Batch, named: EventKey, names: Mapping[str, str] | None = None) -> None:
+    def _keep_if_seen(self, batch: Batch, named: ReceiptMatchKey, names: Mapping[str, str] | None = None) -> None:
         """Remember the current event if a receipt refers to it."""
         if self.seq in self._receipts:
             names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
-            self._seen_events[self.seq] = _EventSeen(batch.epoch, batch.hash.hex(), named, names)
+            self._seen_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), named, names)
 
     def check_seen(self, seen: Seen) -> None:
         """Compare a receipt with the event it refers to: epoch, hash and the result the client observed (point 4)."""

@@ -77,7 +77,7 @@ SETTLED: Final = "Settled"
 """A placeholder for all event types that can produce a HEC reply."""
 
 
-class EventKey(NamedTuple):
+class ReceiptMatchKey(NamedTuple):
     """The facts on which an event and its receipt must agree.
 
     `whose` is the transaction or the name of the term. `what` holds the rooms, changes or counts.
@@ -88,19 +88,19 @@ class EventKey(NamedTuple):
     what: tuple[Any, ...] = ()
 
 
-def what_was_seen(seen: Seen) -> EventKey:
+def what_was_seen(seen: Seen) -> ReceiptMatchKey:
     """Return the facts that the event named by the receipt must contain."""
     match seen:
         case ObservedTermChange():
-            return EventKey(SETTLED, seen.term, tuple(map(tuple, seen.changes)))
+            return ReceiptMatchKey(SETTLED, seen.term, tuple(map(tuple, seen.changes)))
         case ObservedTermClose():
-            return EventKey("TermClosed", seen.term, (seen.classrooms, seen.labs, seen.holds))
+            return ReceiptMatchKey("TermClosed", seen.term, (seen.classrooms, seen.labs, seen.holds))
         case ObservedAllocation():
             rooms = tuple(map(tuple, (seen.classrooms, seen.labs, seen.mobile)))
-            return EventKey("Confirmed", (seen.faculty_id, seen.transaction_id), rooms)
+            return ReceiptMatchKey("Confirmed", (seen.faculty_id, seen.transaction_id), rooms)
         case ObservedResult():
             event_type = EVENTS_OF_ENDINGS.get((seen.status, seen.code))
-            return EventKey(event_type, (seen.faculty_id, seen.transaction_id))
+            return ReceiptMatchKey(event_type, (seen.faculty_id, seen.transaction_id))
 
 
 def sentence_of(seen: Seen) -> str:

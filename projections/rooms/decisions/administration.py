@@ -12,11 +12,11 @@ from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.state import outcomes
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.term import ClosedTermTotals
 
 
-def release(state: Inventory, command: Release) -> Decision:
+def release(state: WriteModel, command: Release) -> Decision:
     """Release the rooms of a confirmed allocation (A12).
 
     The original request keeps its result (A10). A repeated release gets the first reply, even with a different reason.
@@ -42,7 +42,7 @@ def release(state: Inventory, command: Release) -> Decision:
     return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), done)
 
 
-def close_term(state: Inventory, command: CloseTerm) -> Decision:
+def close_term(state: WriteModel, command: CloseTerm) -> Decision:
     """Close a term, ending its holds and discarding its transactions (A10). A retry gets the first reply."""
     if not is_text(command.actor) or not is_text(command.term):
         return ReadResult(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
@@ -58,7 +58,7 @@ def close_term(state: Inventory, command: CloseTerm) -> Decision:
     return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
 
 
-def raise_alert(state: Inventory, command: RaiseAlert) -> Decision:
+def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     """Record an alert raised by the server (A13).
 
     An alert about a term is not recorded again until rooms of that term are freed. Other alerts are always recorded.

@@ -23,7 +23,7 @@ from projections.rooms.domain.transaction_ids import request_id_of, transaction_
 from projections.rooms.events import event_of
 from projections.rooms.policies.best_fit import available, best_fit
 from projections.rooms.state import outcomes
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 
@@ -69,7 +69,7 @@ class _CorrectionRefused(Exception):
     """Raised with an error code and a message to refuse a correction."""
 
 
-def correct(state: Inventory, settings: DecisionSettings, command: Correct) -> Decision:
+def correct(state: WriteModel, settings: DecisionSettings, command: Correct) -> Decision:
     """Decide a CAM, applying either all of its changes or none.
 
     A repeated id gets the first reply even if its changes differ (A10), because a client that missed the reply
@@ -113,7 +113,7 @@ def _changes_by_id(catalog: Catalog, changes: tuple[events.Moved, ...]) -> tuple
     )
 
 
-def _correction_event(state: Inventory, term: Term, command: Correct) -> events.Corrected:
+def _correction_event(state: WriteModel, term: Term, command: Correct) -> events.Corrected:
     """Validate a correction and return its event. Raises _CorrectionRefused."""
     if len(command.changes) > CHANGES_MAX:
         raise _CorrectionRefused(commands.BAD_FIELD, f"cambios: at most {CHANGES_MAX} in one message")
@@ -161,7 +161,7 @@ def _position(catalog: Catalog, room: str) -> int:
     return position
 
 
-def _resolve_change(state: Inventory, term: Term, change: Change) -> _ResolvedChange:
+def _resolve_change(state: WriteModel, term: Term, change: Change) -> _ResolvedChange:
     """Look up the allocation and the rooms of a change. Raises _CorrectionRefused."""
     faculty_id, transaction_id, room_id, to_id = change
     request_id, catalog = request_id_of(transaction_id), term.catalog
@@ -181,7 +181,7 @@ def _resolve_change(state: Inventory, term: Term, change: Change) -> _ResolvedCh
     return _ResolvedChange(change, request_id, stored, room, to)
 
 
-def _check_free(state: Inventory, term: Term, scratch: FreeRooms, position: int, free: int, hours: Hours) -> None:
+def _check_free(state: WriteModel, term: Term, scratch: FreeRooms, position: int, free: int, hours: Hours) -> None:
     """Raise _CorrectionRefused, naming the occupying program, unless the room is free at the given times."""
     blocked = term.catalog.bits[position] & ~free
     if not blocked:
@@ -198,7 +198,7 @@ def _check_free(state: Inventory, term: Term, scratch: FreeRooms, position: int,
 
 
 def _choose(
-    state: Inventory, catalog: Catalog, scratch: FreeRooms, moves: list[_ResolvedChange]
+    state: WriteModel, catalog: Catalog, scratch: FreeRooms, moves: list[_ResolvedChange]
 ) -> list[_ResolvedChange]:
     """Choose a room for each change that names none, starting with the allocation that has the fewest candidates.
 

@@ -19,7 +19,7 @@ from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
-from projections.rooms.state.inventory import CurrentAllocation, Inventory
+from projections.rooms.state.inventory import CurrentAllocation, WriteModel
 from projections.rooms.state.term import Term
 
 SAMPLES_REPLACED: Final = "the sample rooms were replaced"
@@ -29,7 +29,7 @@ _RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
 """The events of one decision must fit into one batch. An eighth is left for the log's per-event overhead."""
 
 
-def open_term(state: Inventory, settings: DecisionSettings, command: OpenTerm) -> Decision:
+def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) -> Decision:
     """Decide an ABR: open a term with a room list, or replace the list of an open term.
 
     - A repeated command gets the first reply (A10). Submitting the term's current list changes nothing.
@@ -86,7 +86,7 @@ def open_term(state: Inventory, settings: DecisionSettings, command: OpenTerm) -
     return Accepted([*released, *new_events], done)
 
 
-def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
+def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
     """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
 
     A room is changed if its kind or its parts differ.
@@ -99,7 +99,7 @@ def _affected_allocations(state: Inventory, term: Term, catalog: Catalog) -> Ite
 
 
 def _must_stay(
-    state: Inventory,
+    state: WriteModel,
     term: Term,
     listed: Catalog,
     names: Mapping[str, str],
@@ -116,7 +116,7 @@ def _must_stay(
 
 
 def _sample_refusal(
-    state: Inventory, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
+    state: WriteModel, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
 ) -> QuotaRefusal | None:
     """Return the reason why the sample rooms cannot be replaced yet, or None."""
     for allocation, position in changed:
@@ -128,5 +128,5 @@ def _sample_refusal(
     return None
 
 
-def _program(state: Inventory, allocation: CurrentAllocation) -> str:
+def _program(state: WriteModel, allocation: CurrentAllocation) -> str:
     return state.programs[allocation.faculty_id, allocation.program_id]

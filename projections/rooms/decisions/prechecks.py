@@ -18,11 +18,11 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import fit_of
 from projections.rooms.policies.best_fit import index_of, suited
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.term import Term
 
 
-def slip_in(state: Inventory, command: Reserve, term: Term | None) -> Result | None:
+def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | None:
     """Return a refusal if the request looks like a mistake, otherwise None. `term` is None if it is not open yet."""
     if term is None:
         wanted = term_spelling(command.term)
@@ -42,7 +42,7 @@ def _refused(command: Reserve, code: str, reason: str, known: str) -> Result:
     return Result(command.transaction_id, commands.INVALID, code, cut(reason), known=known)
 
 
-def _newest(state: Inventory, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Requirements]] | None:
+def _newest(state: WriteModel, command: Reserve, term: Term) -> tuple[str, tuple[int, int, Requirements]] | None:
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     found, found_seq = None, 0

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve
 from projections.rooms.domain.limits import CATALOGS_MAX, Quotas
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.quota_usage import UsageCounters
 from projections.rooms.state.term import Term
 
@@ -58,7 +58,7 @@ NO_MORE_PROGRAMS: Final = QuotaRefusal(
 
 
 def lack_for(
-    state: Inventory, bounds: Quotas, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
+    state: WriteModel, bounds: Quotas, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
 ) -> QuotaRefusal | None:
     """Return the refusal if a new transaction would exceed a quota, otherwise None.
 
@@ -81,7 +81,7 @@ def lack_for(
     return None if is_known else _check_name_quotas(state, bounds, command.faculty_id, faculty)
 
 
-def lack_for_list(state: Inventory, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
+def lack_for_list(state: WriteModel, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
     """Return the refusal if an operator's command would exceed a quota, otherwise None.
 
     Operators are not charged to any faculty's share.
@@ -92,7 +92,7 @@ def lack_for_list(state: Inventory, bounds: Quotas, *, is_new_term: bool, is_new
 
 
 def _check_term_quotas(
-    state: Inventory, bounds: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
+    state: WriteModel, bounds: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
 ) -> QuotaRefusal | None:
     if len(state.terms) + faculty.open_terms + program.open_terms >= bounds.open_terms_max:
         return _OPEN_TERMS
@@ -104,7 +104,7 @@ def _check_term_quotas(
 
 
 def _check_name_quotas(
-    state: Inventory, bounds: Quotas, faculty_id: int, faculty: UsageCounters
+    state: WriteModel, bounds: Quotas, faculty_id: int, faculty: UsageCounters
 ) -> QuotaRefusal | None:
     if faculty_id not in state.faculties and len(state.faculties) >= bounds.faculties_max:
         return _FACULTIES

@@ -35,7 +35,7 @@ from projections.rooms.policies.base import Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 
@@ -60,7 +60,7 @@ class DecisionSettings:
     terms: frozenset[str] | None = None
 
 
-def reserve(state: Inventory, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
+def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
     """Decide a SOL: propose rooms or deny the request (A7).
 
     A repeated request gets the same proposal while it is pending, and its result afterwards (A10), even if it was
@@ -102,7 +102,7 @@ def reserve(state: Inventory, settings: DecisionSettings, command: Reserve, now_
     return _propose(state, settings, command, request_id, now_us)
 
 
-def answer(state: Inventory, command: Answer, now_us: int) -> Decision:
+def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     """Decide an ACK: confirm or free the rooms of a proposal (A8).
 
     An ACK at or after the deadline is too late, even if the expiration has not been logged yet (A9). Later ACKs get the
@@ -143,7 +143,7 @@ def expiry_of(hold: Hold) -> Event:
     return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
 
 
-def _bad_new_name(state: Inventory, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
+def _bad_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
     """Return the field and value of the first invalid name that would be written to the log, or None.
 
     Names that are already in the log are not checked, and the faculty's name may be empty.
@@ -195,7 +195,7 @@ def _flat(compared: _Compared) -> tuple[object, ...]:
     return *others, *fit
 
 
-def _repeat_hold(state: Inventory, command: Reserve, hold: Hold, now_us: int) -> Decision:
+def _repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
     r = hold.reserved
     first = (r.program_id, hold.term.name, r.asked_classrooms, r.asked_labs, r.partial, r[-len(_FIT) :])
     if first != _compared(command):
@@ -212,7 +212,7 @@ def _repeat_hold(state: Inventory, command: Reserve, hold: Hold, now_us: int) ->
     )  # fmt: skip
 
 
-def _repeat_finished(state: Inventory, command: Reserve, stored: TransactionOutcome) -> Decision:
+def _repeat_finished(state: WriteModel, command: Reserve, stored: TransactionOutcome) -> Decision:
     term = state.term_numbered(stored.term).name
     first = (stored.program_id, term, stored.asked_classrooms, stored.asked_labs, stored.partial, stored.fit)
     if first != _compared(command):
@@ -225,7 +225,7 @@ def _compared(command: Reserve) -> _Compared:
     return command.program_id, command.term, command.classrooms, command.labs, command.partial, command.fit or ANY
 
 
-def _result_of(state: Inventory, transaction_id: str, faculty_id: int, stored: TransactionOutcome) -> Result:
+def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, stored: TransactionOutcome) -> Result:
     if stored.ending == outcomes.CONFIRMED:
         names = state.term_numbered(stored.term).catalog.names
         fit = None if stored.fit == ANY else stored.fit
@@ -260,7 +260,7 @@ def _rejected(transaction_id: str) -> Result:
     return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
 
 
-def _end_hold(state: Inventory, hold: Hold, transaction_id: str, accept: bool, now_us: int) -> Accepted:
+def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, now_us: int) -> Accepted:
     if now_us >= state.holds.deadline_us(hold):
         return Accepted((expiry_of(hold),), timed_out(transaction_id))
     faculty_id = hold.reserved.faculty_id
@@ -275,7 +275,7 @@ def _end_hold(state: Inventory, hold: Hold, transaction_id: str, accept: bool, n
 
 
 def _propose(
-    state: Inventory, settings: DecisionSettings, command: Reserve, request_id: str | bytes, now_us: int
+    state: WriteModel, settings: DecisionSettings, command: Reserve, request_id: str | bytes, now_us: int
 ) -> Accepted | Refused:
     """Choose rooms for a new request, or deny it.
 
@@ -318,7 +318,7 @@ def _propose(
     return Accepted(new_events, reply, reports=decided)
 
 
-def _registrations(state: Inventory, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
+def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the events that register a faculty and a program on their first request (A21).
 
     A program is also logged again whenever its name differs from that of its previous request.
@@ -338,13 +338,13 @@ def _registrations(state: Inventory, command: Reserve, actor: str, request_id: s
     return new_events
 
 
-def opening(state: Inventory, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
+def opening(state: WriteModel, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the events that open a term, on behalf of an operator or of the first request that names it."""
     opened = event_of(events.TermOpened(term.name, term.number, term.catalog.catalog_id), actor, request_id)
     return [*adopting(state, term.catalog, actor, request_id), opened]
 
 
-def adopting(state: Inventory, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:
+def adopting(state: WriteModel, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the event that stores a catalog in the log, or no event if it is already there."""
     if catalog.catalog_id in state.catalogs:
         return []

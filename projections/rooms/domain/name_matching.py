@@ -60,7 +60,7 @@ def are_alike(one: str, other: str) -> bool:
     return bool(_CODE.fullmatch(shorter)) and longer.startswith(shorter) and not longer[len(shorter)].isalnum()
 
 
-class KnownNames:
+class SimilarNameIndex:
     """A set of names, indexed by first word so that similar names can be found without a full scan."""
 
     def __init__(self, names: Iterable[str] = ()) -> None:

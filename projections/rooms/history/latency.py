@@ -173,7 +173,7 @@ class ReadPosition:
     numbers: dict[LatencySource, int] = field(default_factory=dict)
 
 
-class RequestTimings:
+class LatencyReadModel:
     """Join the log with latency measurements, producing one row per request.
 
     Pass it every committed batch after `checkpoint.seq`, and each source's measurements in serial order. Measurements
@@ -311,7 +311,7 @@ class RequestTimings:
         }
 
     @classmethod
-    def from_plain(cls, plain: Mapping[str, Any], requests_max: int = REQUESTS_MAX) -> RequestTimings:
+    def from_plain(cls, plain: Mapping[str, Any], requests_max: int = REQUESTS_MAX) -> LatencyReadModel:
         """Rebuild the model from the output of `to_plain`. Raises KeyError, TypeError or ValueError for other input."""
         model = cls(requests_max)
         position = plain["checkpoint"]

@@ -65,7 +65,7 @@ class ReleaseRecord(NamedTuple):
     reason: str
 
 
-class RoomHolder(NamedTuple):
+class OccupiedRoom(NamedTuple):
     """An occupied room's position and the row of the occupying request.
 
     `waits` is true for a pending proposal, and `mobile` for a classroom that serves as a lab.
@@ -115,14 +115,14 @@ Once = InternedValues
 
 
 class RoomReassignment(NamedTuple):
-    """A correction that assigned a room to a request or removed it. `mark` is encoded as in `TermRooms.given`."""
+    """A correction that assigned a room to a request or removed it. `mark` is encoded as in `TermRoomHistory.given`."""
 
     seq: int
     mark: int
     is_given: bool
 
 
-class TermRooms:
+class TermRoomHistory:
     """The history of a term's rooms, which are identified by their position in the catalog.
 
     `opened_seq` and `closed_seq` are event numbers; `closed_seq` is None while the term is open.
@@ -160,7 +160,7 @@ class TermRooms:
         )  # fmt: skip
 
     @classmethod
-    def from_plain(cls, plain: Any, catalogs: Mapping[str, Catalog]) -> TermRooms:
+    def from_plain(cls, plain: Any, catalogs: Mapping[str, Catalog]) -> TermRoomHistory:
         """Rebuild a term from the output of `to_plain`. `catalogs` maps catalog ids to catalogs."""
         name, opened_seq, closed_seq, former, shared, listed, closings, given, moved = plain
         term = cls(name, catalogs[listed[0][1]], opened_seq)

@@ -2,7 +2,7 @@
 
 Storage is columnar: each request is a row, an index into arrays such as `decided`. A million requests take 110 MB, a
 fifth of what one object per request would need. Values that many rows share, such as the requesting program, are
-interned. `TermRooms` indexes the requests by room.
+interned. `TermRoomHistory` indexes the requests by room.
 
 `RoomStatusQuery`, `RequestQuery`, `EventLogQuery` and `UtilizationQuery` are the queries on this model.
 """
@@ -27,13 +27,13 @@ from projections.rooms.history.latency import KEY_BYTES, key_of
 from projections.rooms.history.records import InternedValues as InternedValues
 from projections.rooms.history.records import MoveRecord as MoveRecord
 from projections.rooms.history.records import NonRequestEvent as NonRequestEvent
+from projections.rooms.history.records import OccupiedRoom as OccupiedRoom
 from projections.rooms.history.records import Once as Once
 from projections.rooms.history.records import ReleaseRecord as ReleaseRecord
 from projections.rooms.history.records import RequestDetails as RequestDetails
 from projections.rooms.history.records import Requester as Requester
-from projections.rooms.history.records import RoomHolder as RoomHolder
 from projections.rooms.history.records import RoomReassignment
-from projections.rooms.history.records import TermRooms as TermRooms
+from projections.rooms.history.records import TermRoomHistory as TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.upcast import record_of
 
@@ -91,7 +91,7 @@ class RequestHistory:
         self.faculties: dict[int, str] = {}
         self.programs: dict[tuple[int, int], str] = {}
         """Registered program names by (faculty id, program id)."""
-        self.terms: dict[str, TermRooms] = {}
+        self.terms: dict[str, TermRoomHistory] = {}
         """Terms by name, in opening order."""
 
         # Columns with one entry per request, sorted by `decided`:
@@ -187,7 +187,7 @@ class RequestHistory:
                 return self._note(entry, {"catalog_id": record.catalog_id})
             case events.TermOpened():
                 self._term_names[record.number] = record.term
-                self.terms[record.term] = TermRooms(record.term, self._catalogs[record.catalog_id], self.seq)
+                self.terms[record.term] = TermRoomHistory(record.term, self._catalogs[record.catalog_id], self.seq)
                 return self._note(entry, {"term": record.term})
             case events.TermRelisted():
                 term = self.terms[self._term_names[record.number]]
@@ -231,7 +231,7 @@ class RequestHistory:
             self._assign_rooms(row, record, self.terms[term])
         return row
 
-    def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRooms) -> None:
+    def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRoomHistory) -> None:
         classrooms, labs, mobile = reserved.classrooms, reserved.labs, reserved.mobile
         positions, given = classrooms + labs + mobile, term.given
         self._rooms.extend((len(classrooms), len(labs), len(mobile), *positions))
@@ -325,7 +325,7 @@ class RequestHistory:
         for (name, made), values in zip(_INTERNED.items(), interned, strict=True):
             getattr(self, name).restore(made(*value) for value in values)
         self._catalogs = {one.catalog_id: one for one in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)}
-        self.terms = {term.name: term for term in (TermRooms.from_plain(one, self._catalogs) for one in terms)}
+        self.terms = {term.name: term for term in (TermRoomHistory.from_plain(one, self._catalogs) for one in terms)}
         self.corrected = {row: set(positions) for row, positions in corrected}
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
@@ -382,7 +382,7 @@ class RequestHistory:
         fit = self.wish_of(row).fit
         return () if fit is None else fit.times
 
-    def holders(self, term: TermRooms, seq: int) -> Iterator[RoomHolder]:
+    def holders(self, term: TermRoomHistory, seq: int) -> Iterator[OccupiedRoom]:
         """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several."""
         marks_end = 2 * self.rows_until(seq)
         for position in (*term.given, *(term.moved.keys() - term.given.keys())):
@@ -398,7 +398,7 @@ class RequestHistory:
             for mark in marks:
                 row, is_mobile = divmod(mark, 2)
                 if not 0 < self.ended[row] <= seq:
-                    yield RoomHolder(position, row, not 0 < self.answered[row] <= seq, bool(is_mobile))
+                    yield OccupiedRoom(position, row, not 0 < self.answered[row] <= seq, bool(is_mobile))
 
     def _newest(self, given: Sequence[int], moved: Sequence[RoomReassignment]) -> Sequence[int]:
         """Return the mark of an unshared room's latest occupant, if any, whether by proposal or by correction."""

@@ -15,13 +15,13 @@ from es.machine import Accepted, Decision, ReadResult
 from projections.rooms.commands import ACCEPTED, Answer, Proposal, Release, Reserve, Result
 from projections.rooms.domain.limits import ID_MAX, LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import Hours, do_meet
-from projections.rooms.domain.name_matching import KnownNames, spelling
+from projections.rooms.domain.name_matching import SimilarNameIndex, spelling
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.policies.best_fit import index_of
-from projections.rooms.state.inventory import Inventory
+from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 
@@ -54,7 +54,7 @@ class SupersededAllocation(NamedTuple):
 
 
 def rooms_not_in_list(
-    asked: Container[TransactionKey], inventory: Inventory, term: Term
+    asked: Container[TransactionKey], inventory: WriteModel, term: Term
 ) -> Mapping[Group, Sequence[SupersededAllocation]]:
     """Return the confirmed allocations with meeting times, by section, except those of the requests in `asked`."""
     by_section = defaultdict[Group, list[SupersededAllocation]](list)
@@ -112,7 +112,7 @@ class ImportPreview:
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
         self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
-        self._names: defaultdict[int, KnownNames] = defaultdict(KnownNames)
+        self._names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
         for (faculty_id, program_id), name in machine.inventory.programs.items():
             self._program_ids[faculty_id, name] = program_id
             self._names[faculty_id].add(name)

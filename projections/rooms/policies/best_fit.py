@@ -18,7 +18,7 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.policies.base import BEST_FIT, Policy, RoomSelection
 
 
-class RoomGroup(NamedTuple):
+class RoomSearchArea(NamedTuple):
     """The rooms of a building or of the whole catalog, including joined rooms.
 
     They are stored as a bitmask, as positions in catalog order, and as positions sorted by capacity.
@@ -36,8 +36,8 @@ class CatalogIndex(NamedTuple):
     holds the rooms with at least each of those capacities.
     """
 
-    everywhere: RoomGroup
-    buildings: Sequence[RoomGroup]
+    everywhere: RoomSearchArea
+    buildings: Sequence[RoomSearchArea]
     labs: int
     joined: int
     labelled: Mapping[str, int]
@@ -68,8 +68,8 @@ def index_of(catalog: Catalog) -> CatalogIndex:
     )
 
 
-def _place(catalog: Catalog, positions: Sequence[int]) -> RoomGroup:
-    return RoomGroup(
+def _place(catalog: Catalog, positions: Sequence[int]) -> RoomSearchArea:
+    return RoomSearchArea(
         _bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats)
     )
 
@@ -118,11 +118,11 @@ class _RoomPool:
         self._rooms = sum(self._levels)
         self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
 
-    def has(self, count: int, place: RoomGroup) -> bool:
+    def has(self, count: int, place: RoomSearchArea) -> bool:
         """Return whether `place` has at least `count` rooms of the pool, even if joined rooms among them overlap."""
         return (self._rooms & place.rooms).bit_count() >= count
 
-    def best(self, count: int, place: RoomGroup) -> Sequence[_Ranked]:
+    def best(self, count: int, place: RoomSearchArea) -> Sequence[_Ranked]:
         """Return up to `count` of the best rooms in `place`, no two of which overlap."""
         chosen: list[_Ranked] = []
         if not count:

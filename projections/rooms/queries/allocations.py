@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.events import faculty_actor
 from projections.rooms.history import store
-from projections.rooms.history.records import MoveRecord, TermRooms
+from projections.rooms.history.records import MoveRecord, TermRoomHistory
 from projections.rooms.history.store import RESULTS, RequestHistory
 from projections.rooms.policies.base import RoomSelection, corrected
 
@@ -125,7 +125,7 @@ class AllocationChange(NamedTuple):
     change_reason: str | None
 
 
-class _Stage(NamedTuple):
+class _AllocationVersion(NamedTuple):
     """The rooms that an allocation has from the event `seq` until its next stage."""
 
     seq: int
@@ -135,10 +135,10 @@ class _Stage(NamedTuple):
     def positions(self) -> tuple[int, ...]:
         return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
 
-    def names(self, term: TermRooms) -> tuple[str, ...]:
+    def names(self, term: TermRoomHistory) -> tuple[str, ...]:
         return term.catalog_at(self.seq).names(self.positions)
 
-    def overlapping(self, term: TermRooms, room: int) -> set[int]:
+    def overlapping(self, term: TermRoomHistory, room: int) -> set[int]:
         """Return the positions that share a single room with the position `room`, which may be a joined room."""
         bits, wanted = term.catalog_at(self.seq).bits, term.catalog.bits[room]
         return {position for position in self.positions if position == room or bits[position] & wanted}
@@ -187,7 +187,7 @@ class AllocationHistory:
             if len(stages) == 1:
                 periods += [self._allocation(row)] if stages[0].overlapping(rooms, position) else []
                 continue
-            began: dict[int, _Stage] = {}
+            began: dict[int, _AllocationVersion] = {}
             for stage in stages:
                 held = stage.overlapping(rooms, position)
                 periods += [self._period(row, one, began.pop(one), stage.seq) for one in sorted(began.keys() - held)]
@@ -246,24 +246,24 @@ class AllocationHistory:
                 rows[history.wish_of(row).term].append(row)
         return {term: sorted(of_term, key=history.answered.__getitem__) for term, of_term in rows.items()}
 
-    def _stages(self, row: int) -> Sequence[_Stage]:
+    def _stages(self, row: int) -> Sequence[_AllocationVersion]:
         """Return an allocation's rooms at its confirmation and after each correction."""
-        stages = [_Stage(self._history.answered[row], self._history.chosen(row))]
+        stages = [_AllocationVersion(self._history.answered[row], self._history.chosen(row))]
         if row in self._moves:
             term = self._history.terms[self._history.wish_of(row).term]
             for seq, moves in groupby(self._moves[row], key=attrgetter("seq")):
                 targets = {move.room: move.to for move in moves}
-                stages.append(_Stage(seq, corrected(term.catalog_at(seq), stages[-1].rooms, targets)))
+                stages.append(_AllocationVersion(seq, corrected(term.catalog_at(seq), stages[-1].rooms, targets)))
         return stages
 
-    def _timeline(self, row: int, term: TermRooms) -> Sequence[_Stage]:
+    def _timeline(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
         """Return the stages of an allocation, with an empty one before and after them and one for each renaming."""
-        stages = [_Stage(0, _NO_ROOMS), *self._stages(row)]
+        stages = [_AllocationVersion(0, _NO_ROOMS), *self._stages(row)]
         if ended_seq := self._history.ended[row]:
-            stages.append(_Stage(ended_seq, _NO_ROOMS))
+            stages.append(_AllocationVersion(ended_seq, _NO_ROOMS))
         for seq in term.relisted_seqs:
             index = sum(stage.seq < seq for stage in stages)
-            relisted = _Stage(seq, stages[index - 1].rooms)
+            relisted = _AllocationVersion(seq, stages[index - 1].rooms)
             if relisted.names(term) != stages[index - 1].names(term):
                 stages.insert(index, relisted)
         return stages
@@ -300,7 +300,7 @@ class AllocationHistory:
             allocation.ended_by, allocation.reason = self._cause(ended_seq)
         return allocation
 
-    def _period(self, row: int, position: int, start: _Stage, end_seq: int | None) -> Allocation:
+    def _period(self, row: int, position: int, start: _AllocationVersion, end_seq: int | None) -> Allocation:
         """Describe a period in which an allocation had the room at `position`; `end_seq` is a correction or None."""
         history, seq = self._history, start.seq
         catalog = history.terms[history.wish_of(row).term].catalog
@@ -318,7 +318,9 @@ class AllocationHistory:
                 period.ended_by, period.reason = self._cause(move.seq)
         return period
 
-    def _change(self, row: int, term: TermRooms, steps: Sequence[tuple[_Stage, _Stage]]) -> AllocationChange:
+    def _change(
+        self, row: int, term: TermRoomHistory, steps: Sequence[tuple[_AllocationVersion, _AllocationVersion]]
+    ) -> AllocationChange:
         """Describe the combined effect of some steps. Its cause is the last step that did more than rename rooms."""
         before, after = steps[0][0], steps[-1][1]
         old, new = set(before.positions), set(after.positions)
@@ -336,10 +338,10 @@ class AllocationHistory:
         )  # fmt: skip
 
 
-def _differ(before: _Stage, after: _Stage, term: TermRooms, room: int | None) -> bool:
+def _differ(before: _AllocationVersion, after: _AllocationVersion, term: TermRoomHistory, room: int | None) -> bool:
     """Return whether two stages differ in their rooms or those rooms' names; with `room`, only in that position."""
 
-    def names(stage: _Stage) -> Mapping[int, str]:
+    def names(stage: _AllocationVersion) -> Mapping[int, str]:
         ids = term.catalog_at(stage.seq).ids
         return {one: ids[one] for one in (stage.positions if room is None else stage.overlapping(term, room))}
 

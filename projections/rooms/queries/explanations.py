@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import Hours, do_meet, in_weeks, meetings
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.history.store import RequestDetails, RequestHistory, RoomHolder
+from projections.rooms.history.store import OccupiedRoom, RequestDetails, RequestHistory
 from projections.rooms.policies.base import POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, available, choose, index_of, kept_away, suited
 
@@ -58,7 +58,7 @@ class UnavailableRooms(NamedTuple):
 
 
 def taken_for(
-    past: RequestHistory, catalog: Catalog, holders: Sequence[RoomHolder], wish: RequestDetails, rooms: int
+    past: RequestHistory, catalog: Catalog, holders: Sequence[OccupiedRoom], wish: RequestDetails, rooms: int
 ) -> tuple[Sequence[UnavailableRooms], int]:
     """Return the occupants of up to SHOWN_MAX of the suitable `rooms`, and the number of rooms left out.
 

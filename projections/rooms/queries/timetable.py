@@ -70,7 +70,7 @@ def week_of(
     )  # fmt: skip
 
 
-class OpeningHours(NamedTuple):
+class TimetableExtent(NamedTuple):
     """The extent of a timetable grid.
 
     `start` and `end` are the earliest start and latest end of any meeting, in minutes since midnight. `days` counts the
@@ -82,14 +82,14 @@ class OpeningHours(NamedTuple):
     days: int
 
 
-def opening_of(chronicle: RequestHistory, term: str) -> OpeningHours | None:
+def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
     fits = {chronicle.wish_of(row).fit for row in _active_rows(chronicle, term)}
     found = [(*divmod(start, SLOTS_A_DAY), end - start) for fit in fits if fit for start, end in meetings(fit.hours)]
     if not found:
         return None
     first, last = min(start for _, start, _ in found), max(start + length for _, start, length in found)
-    return OpeningHours(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
+    return TimetableExtent(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
 
 
 def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:

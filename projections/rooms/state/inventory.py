@@ -22,7 +22,7 @@ from projections.rooms.domain.transaction_ids import act_key, session_key, taker
 from projections.rooms.policies.base import corrected
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold, Holds
-from projections.rooms.state.outcomes import TermOperation, TransactionOutcome
+from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome
 from projections.rooms.state.quota_usage import QuotaUsage
 from projections.rooms.state.term import ClosedTermTotals, RoomSet, Term, TransactionKey
 from projections.rooms.upcast import UPCASTER
@@ -54,7 +54,7 @@ class CurrentAllocation(NamedTuple):
         return "it is held for" if self.is_held else "it belongs to"
 
 
-class Inventory:
+class WriteModel:
     """The state that results from all recorded events. Only `record` modifies it.
 
     `shares` tracks quota usage per faculty and program. `to_plain` omits it so that stored logs produce the same plain
@@ -136,7 +136,7 @@ class Inventory:
                 if not stored.released_seq:
                     yield taker, stored
 
-    def act(self, actor: str, request_id: str | bytes) -> TermOperation | None:
+    def act(self, actor: str, request_id: str | bytes) -> TermCommandOutcome | None:
         """Return the record of an earlier administrative command on an open term, such as a correction, or None."""
         packed = self.sessions.get(act_key(actor, request_id))
         return None if packed is None else outcomes.unpack_act(packed)
@@ -173,13 +173,13 @@ class Inventory:
         self.sessions.open_scope(term.number)
         if events.is_operator(event.actor):
             term.is_listed, term.opener = True, ()
-            self._store_command(event, TermOperation(seq, term.number, opened.catalog_id))
+            self._store_command(event, TermCommandOutcome(seq, term.number, opened.catalog_id))
 
     def _term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         number, catalog_id, listed_id, _ = body
         term = self._terms_by_number[number]
         term.relist(self.catalog(catalog_id))
-        self._store_command(event, TermOperation(seq, number, listed_id))
+        self._store_command(event, TermCommandOutcome(seq, number, listed_id))
 
     def _corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         number, changes, closed, reopened, _ = body
@@ -197,9 +197,9 @@ class Inventory:
             changed.append((before, after, taker))
             self.sessions.replace(key, outcomes.pack_corrected(stored, now))
         term.correct(changed, term.catalog.mask(closed), term.catalog.mask(reopened))
-        self._store_command(event, TermOperation(seq, number, None, changes))
+        self._store_command(event, TermCommandOutcome(seq, number, None, changes))
 
-    def _store_command(self, event: Event, act: TermOperation) -> None:
+    def _store_command(self, event: Event, act: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
         self.sessions.add(act.term, act_key(event.actor, event.request_id), outcomes.pack_act(act))
 

@@ -79,7 +79,7 @@ def _packed(stored: TransactionOutcome) -> bytes:
     return data
 
 
-class TermOperation(NamedTuple):
+class TermCommandOutcome(NamedTuple):
     """The record of an administrative command on a term (ABR or CAM), kept to answer retries.
 
     `seq` is its event. `listed_id` is the catalog id of the submitted room list, if any, and `changes` holds the moves
@@ -92,15 +92,15 @@ class TermOperation(NamedTuple):
     changes: tuple[Any, ...] = ()
 
 
-def pack_act(act: TermOperation) -> bytes:
+def pack_act(act: TermCommandOutcome) -> bytes:
     """Serialize the record of an administrative command."""
     data: bytes = _pack(act)
     return data
 
 
-def unpack_act(data: bytes) -> TermOperation:
+def unpack_act(data: bytes) -> TermCommandOutcome:
     """Deserialize the output of `pack_act`."""
-    return TermOperation(*msgpack.unpackb(data, use_list=False))
+    return TermCommandOutcome(*msgpack.unpackb(data, use_list=False))
 
 
 def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:

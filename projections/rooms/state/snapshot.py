@@ -10,14 +10,14 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.events import Reserved
-from projections.rooms.state.inventory import Inventory, rooms_of
+from projections.rooms.state.inventory import WriteModel, rooms_of
 from projections.rooms.state.term import ClosedTermTotals, Term
 
 LAYOUT: Final = 1
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
 
 
-def save(state: Inventory) -> Plain:
+def save(state: WriteModel) -> Plain:
     """Return everything that later events and decisions depend on. Equal histories produce equal data."""
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     return (
@@ -40,9 +40,9 @@ def save(state: Inventory) -> Plain:
     )  # fmt: skip
 
 
-def load(saved: Any) -> Inventory:
+def load(saved: Any) -> WriteModel:
     """Rebuild the state from the output of `save`."""
-    state = Inventory()
+    state = WriteModel()
     catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds = saved
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
     state.programs, state.asked_as = dict(programs), dict(asked_as)

@@ -114,7 +114,7 @@ TransactionKey = tuple[int, str | bytes]
 """The faculty id and request id that identify a transaction."""
 
 
-class Occupancy(NamedTuple):
+class OccupancyCounts(NamedTuple):
     """The number of single rooms of one kind in each state.
 
     `shared` counts rooms that are occupied only at some times. `mobile` counts the held and confirmed rooms that serve
@@ -347,17 +347,17 @@ class Term:
             and (free & catalog.labs).bit_count() + self.held_labs + self.confirmed_labs == catalog.labs_total
         ), f"rooms of term {self.name!r} are not conserved"
 
-    def classrooms(self) -> Occupancy:
+    def classrooms(self) -> OccupancyCounts:
         """Count the classrooms in each state, including mobile labs."""
         return self._occupancy(self.catalog.classrooms, self.held_classrooms, self.confirmed_classrooms, self.mobile)
 
-    def labs(self) -> Occupancy:
+    def labs(self) -> OccupancyCounts:
         """Count the labs in each state."""
         return self._occupancy(self.catalog.labs, self.held_labs, self.confirmed_labs, 0)
 
-    def _occupancy(self, kind: int, held: int, confirmed: int, mobile: int) -> Occupancy:
+    def _occupancy(self, kind: int, held: int, confirmed: int, mobile: int) -> OccupancyCounts:
         free, closed, shared = ((rooms & kind).bit_count() for rooms in (self.free, self.closed, self.timetable.rooms))
-        return Occupancy(free, held, confirmed, mobile, closed, shared)
+        return OccupancyCounts(free, held, confirmed, mobile, closed, shared)
 
     def to_plain(self) -> Plain:
         """Return the term as plain data, with bitmasks as big-endian bytes.

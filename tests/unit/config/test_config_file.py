@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from es.name_validation import composed, is_name
 from es.replication.timing import ORDERS
 from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load, render
 
 
@@ -252,7 +252,9 @@ def test_what_a_file_with_a_base_leaves_out_lies_below_it(tmp_path: Path) -> Non
     pattern=st.sampled_from([None, "async", "lbb"]),
     name=st.text(st.characters(categories=["L", "N", "P", "S"]), min_size=1, max_size=40).map(composed).filter(is_name),
     catalog=st.sampled_from([None, Path("/rooms.csv")]),
-    engine=st.sampled_from([None, EngineConfig(("tls://n:1", "tls://m:1"), "s", 5, Path("/nats.creds"), Path("/ca"))]),
+    engine=st.sampled_from(
+        [None, JetStreamConfig(("tls://n:1", "tls://m:1"), "s", 5, Path("/nats.creds"), Path("/ca"))]
+    ),
 )
 def test_what_is_rendered_is_read_back(
     tmp_path_factory: pytest.TempPathFactory,
@@ -261,7 +263,7 @@ def test_what_is_rendered_is_read_back(
     pattern: str | None,
     name: str,
     catalog: Path | None,
-    engine: EngineConfig | None,
+    engine: JetStreamConfig | None,
 ) -> None:
     directory = tmp_path_factory.mktemp("config")
     config = one_host(

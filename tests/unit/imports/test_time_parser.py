@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
+from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.meeting_times import hour_texts, hours_in_short, hours_of
 
 
@@ -63,7 +63,7 @@ def test_hours_as_people_write_them(typed: str, understood: str) -> None:
     ],
 )
 def test_what_may_mean_two_things_is_refused(typed: str, sentence: str) -> None:
-    with pytest.raises(AmbiguousText) as unclear:
+    with pytest.raises(TimeParseError) as unclear:
         read(typed)
     assert str(unclear.value) == sentence
 
@@ -74,7 +74,7 @@ def test_a_column_tells_what_one_cell_leaves_open() -> None:
     assert read("Seg-Qua 8-10", "Seg-Ter-Qua 8-10") == "MO 08:00-10:00, WE 08:00-10:00"
     assert read("W 6:00-8:50") == read("W 6:00-8:50", "T 2:00-3:15", "F 13:00-14:00") == "WE 06:00-08:50"
     with pytest.raises(
-        AmbiguousText, match="may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"
+        TimeParseError, match="may be in the morning or in the evening: write 18:00-20:50 or 6:00-8:50 am"
     ):
         read("W 6:00-8:50", "TTh 2:00-3:15")
 

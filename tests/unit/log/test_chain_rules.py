@@ -4,7 +4,7 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, LogWrite
-from es.log.chain_rules import DurableState, broken_link, extend, head_of
+from es.log.chain_rules import CachedLogState, broken_link, extend, head_of
 
 ENTRY = LogEntry(0, "rooms", "Reserved", 1, "faculty:3", "", None)
 HEAD = LogHead(seq=4, epoch=2, hash=b"h" * 32, ts_us=1_000)
@@ -42,8 +42,8 @@ def test_a_first_batch_follows_nothing() -> None:
 
 
 def test_a_write_changes_what_it_names_and_keeps_the_rest() -> None:
-    before = DurableState(HEAD, 3, {"promised": b"2"})
+    before = CachedLogState(HEAD, 3, {"promised": b"2"})
     after = before.after(LogWrite([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
-    assert after == DurableState(head_of(batch()), 5, {"promised": b"2", "register": b"r"})
+    assert after == CachedLogState(head_of(batch()), 5, {"promised": b"2", "register": b"r"})
     assert before.records == {"promised": b"2"}
     assert after.after(LogWrite(), after.head) == after

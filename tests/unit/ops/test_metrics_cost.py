@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.rooms.latency_file import TimingWriter, read_timings
+from nodes.rooms.latency_file import LatencyFileWriter, read_timings
 from nodes.rooms.server.frontend_core import FrontendCore
 from tests.bench.metrics_cost import compared, pairs
 from tests.bench.metrics_switch import WHAT_IS_MEASURED, Slice, Switch
@@ -27,7 +27,7 @@ def test_what_holds_on_to_a_method_does_not_measure_either_while_it_is_off(
             monkeypatch.setattr(part, name, vars(part)[name])
     switch = Switch()
     switch.install()
-    writer = TimingWriter(tmp_path)
+    writer = LatencyFileWriter(tmp_path)
     add = writer.add
     for is_on, us in ((True, 1), (False, 2), (True, 3)):
         switch.is_on = is_on

@@ -15,7 +15,7 @@ from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.state.term import Occupancy, RoomSet
+from projections.rooms.state.term import OccupancyCounts, RoomSet
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 
@@ -84,14 +84,14 @@ def test_a07_missing_labs_become_mobile_labs(driver: Driver) -> None:
     proposal = driver.reserve("t2", 2, 3)
     assert (len(proposal.classrooms), len(proposal.labs), len(proposal.mobile)) == (2, 1, 2)
     assert free(driver) == (376, 0)
-    assert driver.machine.inventory.terms["2025-2"].classrooms() == Occupancy(376, 4, 0, 2)
+    assert driver.machine.inventory.terms["2025-2"].classrooms() == OccupancyCounts(376, 4, 0, 2)
 
 
 def test_a07_a_mobile_lab_given_back_is_a_classroom_again(driver: Driver) -> None:
     driver.reserve("t1", 0, 61)
     driver.reject("t1")
     term = driver.machine.inventory.terms["2025-2"]
-    assert (term.classrooms(), term.labs()) == (Occupancy(380, 0, 0, 0), Occupancy(60, 0, 0, 0))
+    assert (term.classrooms(), term.labs()) == (OccupancyCounts(380, 0, 0, 0), OccupancyCounts(60, 0, 0, 0))
 
 
 def test_a07_exactly_all_labs_need_no_mobile_lab(driver: Driver) -> None:
@@ -606,7 +606,7 @@ def test_a07_what_no_room_could_ever_be_is_refused_and_nothing_written() -> None
 def test_a07_a_joined_room_takes_its_parts() -> None:
     driver = fitting()
     assert driver.allocate("t1", 1, 0, fit=Requirements(70)).classrooms == ("A1+A2",)
-    assert driver.machine.inventory.terms["2025-2"].classrooms() == Occupancy(2, 0, 2, 0)
+    assert driver.machine.inventory.terms["2025-2"].classrooms() == OccupancyCounts(2, 0, 2, 0)
     assert driver.reserve("t2", 3, 0).status == "DENIED"
     driver.do(Release("t1", 1, "operator:ana", "roof"))
-    assert driver.machine.inventory.terms["2025-2"].classrooms() == Occupancy(4, 0, 0, 0)
+    assert driver.machine.inventory.terms["2025-2"].classrooms() == OccupancyCounts(4, 0, 0, 0)

@@ -17,7 +17,7 @@ import zmq
 from nodes.transport import authorization, inbound_limits, rejection_log, sockets
 from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
-from nodes.transport.inbound_limits import SUBSCRIBER_BYTES_MAX, DroppedConnection, InboundLimiter, unread_bytes_max
+from nodes.transport.inbound_limits import SUBSCRIBER_BYTES_MAX, DroppedConnection, UnreadDataLimiter, unread_bytes_max
 from nodes.transport.listener import PARTS_SKIPPED_MAX, Listener
 from nodes.transport.sockets import MESSAGE_BYTES_MAX
 from nodes.transport.tcp import received_bytes
@@ -142,7 +142,7 @@ def test_a_peer_that_is_held_back_is_not_taken_for_a_hostile_one(make: Make) -> 
     """It fills the queue of its connection and every buffer of the kernel with the longest messages there are."""
     house = make(security=False)
     message = frame(b"", MORE) + frame(bytes(MESSAGE_BYTES_MAX))
-    watch, said, ended = InboundLimiter(), 0, deque[DroppedConnection]()
+    watch, said, ended = UnreadDataLimiter(), 0, deque[DroppedConnection]()
     watch.add(house.door, ended)
     with connect(house.endpoint) as peer:
         peer.settimeout(0.3)

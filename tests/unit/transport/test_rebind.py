@@ -21,7 +21,7 @@ from nodes.process.loop import Loop
 from nodes.replication.datadir import initialise
 from nodes.replication.server import Server
 from nodes.replication.snapshots.manager import SnapshotManager
-from nodes.replication.witness import WitnessShell
+from nodes.replication.witness import WitnessProcess
 from nodes.rooms import principals
 from nodes.rooms.cluster_keys import ensure_keys
 from nodes.rooms.faculty.async_pattern import DealerUplink
@@ -74,7 +74,7 @@ class Thief:
             self._own.close()
 
 
-Shell = Server | WitnessShell | FacultyShell
+Shell = Server | WitnessProcess | FacultyShell
 
 
 class Running(NamedTuple):
@@ -96,7 +96,7 @@ def _server(config: ClusterConfig, loop: Loop, context: Context, authenticator: 
 
 
 def _witness(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:
-    return WitnessShell(config, loop, context, authenticator)
+    return WitnessProcess(config, loop, context, authenticator)
 
 
 def _async_faculty(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:

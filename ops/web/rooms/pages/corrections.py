@@ -25,7 +25,7 @@ from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN, SWAP, CommandSen
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.messages import refused_at
-from ops.web.rooms.views.room_map import RoomMap, RoomMaps, asked_plan, drawn
+from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, drawn
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -59,7 +59,7 @@ def groups_in(tenants: Tenants) -> Mapping[str, Sequence[int]]:
     return {room: numbers for room, numbers in groups.items() if numbers}
 
 
-def routes(follower: LogFollower, plans: RoomMaps, acts: CommandSender) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
 

@@ -11,7 +11,7 @@ from starlette.routing import BaseRoute, Route
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.requests import one_section
-from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
+from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import may_change
@@ -54,7 +54,7 @@ def routes(config: ClusterConfig, follower: LogFollower, uploads: Uploads[Import
         typed = str((await form_of(request)).get("cuando", "")).strip()[:500]
         try:
             hours = MeetingTimeParser([typed]).read(typed)
-        except AmbiguousText as unclear:
+        except TimeParseError as unclear:
             return shown(request, story, typed, told([unclear.remark], say)[0])
         assert story.fit is not None, "may_change requires meeting times"
         if hours == story.fit.hours:

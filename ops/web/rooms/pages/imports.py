@@ -45,7 +45,7 @@ from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views import messages
 from ops.web.rooms.views.messages import held, refused, sheets_in, told, why_halted
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, DENIED, NO_SUCH_ROOM, Result
@@ -132,7 +132,7 @@ def titles(columns: Sequence[Column], *holds: str) -> str:
 
 
 def section_page(
-    request: Request, listed: ImportJob, config: ClusterConfig, follower: LogFollower, plans: RoomMaps
+    request: Request, listed: ImportJob, config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder
 ) -> Response:
     """Render the preview of an import with meeting times, or its results once sending has started."""
     say, found, sending = texts_in(request), listed.found, listed.sending
@@ -194,7 +194,7 @@ class ImportRow(NamedTuple):
 
 
 def routes(
-    config: ClusterConfig, directory: Path, follower: LogFollower, plans: RoomMaps, uploads: Uploads[ImportJob]
+    config: ClusterConfig, directory: Path, follower: LogFollower, plans: RoomMapBuilder, uploads: Uploads[ImportJob]
 ) -> Sequence[BaseRoute]:
     """Return the routes of the import pages."""
     faculties = {faculty.id: faculty.name for faculty in config.faculties}

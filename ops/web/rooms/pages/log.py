@@ -21,7 +21,7 @@ from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
 from ops.web.rooms.views.messages import KINDS, what, who
-from ops.web.rooms.views.room_map import MapBuilding, RoomMaps, drawn
+from ops.web.rooms.views.room_map import MapBuilding, RoomMapBuilder, drawn
 from ops.web.server import page, texts_in
 from projections.rooms.queries.event_log import LogEvent
 
@@ -60,7 +60,7 @@ class RoomsAtEvent(NamedTuple):
     has_moves: bool = False
 
 
-def routes(follower: LogFollower, plans: RoomMaps, proofs: LogVerifier) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder, proofs: LogVerifier) -> Sequence[BaseRoute]:
     """Return the routes of the log page."""
 
     async def log(request: Request) -> Response:
@@ -127,7 +127,7 @@ def _verify_command(proofs: LogVerifier) -> str | None:
     return None if worst is None else pasteable_command("log verify", (worst.log,))
 
 
-async def _map_at_event(seq: int, follower: LogFollower, plans: RoomMaps, say: Translations) -> RoomsAtEvent:
+async def _map_at_event(seq: int, follower: LogFollower, plans: RoomMapBuilder, say: Translations) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
     described, digest, term = _describe(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)

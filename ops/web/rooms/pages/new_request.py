@@ -27,7 +27,7 @@ from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.pages import requests
 from ops.web.rooms.views.messages import in_words
-from ops.web.rooms.views.room_map import RoomMap, RoomMaps, summary
+from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, summary
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -56,7 +56,9 @@ VALUE_CHARS_MAX: Final = 500
 """The maximum length of a form value; longer input is truncated."""
 
 
-def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMaps, acts: CommandSender) -> Sequence[BaseRoute]:
+def routes(
+    config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender
+) -> Sequence[BaseRoute]:
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     async def form(request: Request) -> Response:

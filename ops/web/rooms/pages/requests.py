@@ -21,7 +21,7 @@ from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
@@ -71,7 +71,7 @@ class SequenceArrow(NamedTuple):
     ms: float | None = None
 
 
-def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the request list and the request page."""
     requests, history = follower.requests, follower.chronicle
 

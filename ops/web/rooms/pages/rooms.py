@@ -23,7 +23,7 @@ from ops.web.rooms.views.room_map import (
     RoomCell,
     RoomFilter,
     RoomMap,
-    RoomMaps,
+    RoomMapBuilder,
     address_of,
     asked_plan,
     drawn,
@@ -61,7 +61,7 @@ class RoomDetail(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
@@ -132,7 +132,7 @@ def _table(
     return [say(key) for key in heads], rows
 
 
-def _search_query(plan: RoomMap, plans: RoomMaps, search: RoomFilter) -> str:
+def _search_query(plan: RoomMap, plans: RoomMapBuilder, search: RoomFilter) -> str:
     """Return a query string that selects the map's term and repeats the search."""
     params = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
     return address_of(plan, plans) + urlencode({name: value for name, value in params.items() if value})

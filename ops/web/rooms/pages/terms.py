@@ -26,7 +26,7 @@ from ops.web.rooms.actions.commands import CommandSender, operator_of
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.messages import held, refused, refused_at, sheets_in, told
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.catalog import Room
@@ -58,7 +58,7 @@ class CatalogUpload(NamedTuple):
 
 
 def routes(
-    follower: LogFollower, plans: RoomMaps, acts: CommandSender, faculties: Mapping[int, str]
+    follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender, faculties: Mapping[int, str]
 ) -> Sequence[BaseRoute]:
     """Return the routes of the term pages. `faculties` maps faculty ids to names."""
     uploads: Uploads[CatalogUpload] = Uploads()
@@ -160,7 +160,7 @@ def routes(
     ]
 
 
-def _term(name: str, follower: LogFollower, plans: RoomMaps) -> TermRow:
+def _term(name: str, follower: LogFollower, plans: RoomMapBuilder) -> TermRow:
     opened = follower.chronicle.terms.get(name)
     counts = plans.plan(name).counts()
     state = "not_begun" if opened is None else "open" if opened.closed_seq is None else "closed"

@@ -16,7 +16,7 @@ from ops.rooms.services.exports import BUILDING, FACULTY, ROOM, figures
 from ops.text.translations import Translations
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, file_of
-from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMaps, address_of, asked_plan
+from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMapBuilder, address_of, asked_plan
 from ops.web.rooms.views.time_input import TimeInput, hours_typed
 from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
@@ -33,7 +33,7 @@ BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
 
 
-def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the utilization page and its downloads."""
 
     def uses(plan: RoomMap, typed: TimeInput) -> UtilizationQuery | None:

@@ -25,13 +25,13 @@ from ops.text.translations import Translations
 from ops.text.translations import day as day_of
 from ops.web.rooms.live.follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, attached, file_of
-from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMaps, asked_plan
+from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, asked_plan
 from ops.web.rooms.views.week_grid import GridColumn, blocks_of, hours_drawn, lasting
 from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.queries.room_status import CLOSED
-from projections.rooms.queries.timetable import Meeting, OpeningHours, opening_of, programs_in, week_of
+from projections.rooms.queries.timetable import Meeting, TimetableExtent, opening_of, programs_in, week_of
 
 PATH: Final = "/aulas/semana"
 ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"
@@ -46,7 +46,7 @@ HEADS = (
 )  # fmt: skip
 
 
-class WeekSheet(NamedTuple):
+class WeekTimetable(NamedTuple):
     """The weekly timetable of a room or program.
 
     - `cell`: the room; None for a program
@@ -68,7 +68,7 @@ class WeekSheet(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the route of the timetable page."""
     history = follower.chronicle
 
@@ -129,19 +129,19 @@ def routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
     return [Route(PATH, week), *_download_routes(follower, plans)]
 
 
-def _address(plan: RoomMap, plans: RoomMaps, about: str, name: str) -> str:
+def _address(plan: RoomMap, plans: RoomMapBuilder, about: str, name: str) -> str:
     term = {} if plan.term == plans.usual else {"periodo": plan.term}
     return urlencode(term | {about: name})
 
 
 def _sheet(
     plan: RoomMap,
-    drawn: OpeningHours,
+    drawn: TimetableExtent,
     name: str,
     meetings: Sequence[Meeting],
     say: Translations,
     cell: RoomCell | None = None,
-) -> WeekSheet:
+) -> WeekTimetable:
     by_hour = [meeting for meeting in meetings if meeting.day is not None]
     all_week = [meeting for meeting in meetings if meeting.day is None]
     columns = []
@@ -154,13 +154,13 @@ def _sheet(
     minutes = SLOT_MINUTES * len({
         (meeting.day, minute) for meeting in by_hour for minute in range(meeting.start, meeting.end, SLOT_MINUTES)
     })  # fmt: skip
-    return WeekSheet(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
+    return WeekTimetable(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
 
 
 def _room_column(
     plan: RoomMap,
-    plans: RoomMaps,
-    drawn: OpeningHours,
+    plans: RoomMapBuilder,
+    drawn: TimetableExtent,
     cell: RoomCell,
     day: int,
     meetings: Sequence[Meeting],
@@ -182,7 +182,7 @@ def _request_url(plan: RoomMap, cell: RoomCell, day: int, say: Translations) -> 
     return f"/pedir?{urlencode(asked)}"
 
 
-def _download_routes(follower: LogFollower, plans: RoomMaps) -> Sequence[BaseRoute]:
+def _download_routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the timetable downloads."""
 
     def asked(request: Request) -> tuple[str, Sequence[Meeting]]:

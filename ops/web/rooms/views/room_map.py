@@ -37,7 +37,7 @@ THEN = "then"
 _LOOK: Final = tuple(map(RoomState._fields.index, ("state", "request", "mobile")))
 
 
-class RoomOwner(NamedTuple):
+class OccupyingProgram(NamedTuple):
     """The program and faculty that occupy a room."""
 
     program: str
@@ -50,7 +50,7 @@ class RoomCell(NamedTuple):
     room: Room
     state: str
     is_mobile: bool
-    owner: RoomOwner | None
+    owner: OccupyingProgram | None
     request: int | None
 
     @property
@@ -87,7 +87,7 @@ class RoomMap(NamedTuple):
         return counts
 
 
-class RoomMaps:
+class RoomMapBuilder:
     """Build room maps for any term, including configured terms that have not been opened yet."""
 
     def __init__(self, follower: LogFollower, config: ClusterConfig) -> None:
@@ -171,12 +171,12 @@ class RoomMaps:
         owners = {number: self._owner(number) for number in {room.request for room in rooms}}
         return [RoomCell(room.room, room.state, room.mobile, owners[room.request], room.request) for room in rooms]
 
-    def _owner(self, number: int | None) -> RoomOwner | None:
+    def _owner(self, number: int | None) -> OccupyingProgram | None:
         history = self._follower.chronicle
         row = None if number is None else history.row_of(number)
         if row is None:
             return None
-        return RoomOwner(history.program_of(row), history.faculties[history.asker_of(row).faculty_id])
+        return OccupyingProgram(history.program_of(row), history.faculties[history.asker_of(row).faculty_id])
 
 
 class LabeledRoom(NamedTuple):
@@ -276,7 +276,7 @@ def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Marku
     return Markup(" ").join(sentences)
 
 
-def asked_plan(request: Request, plans: RoomMaps) -> RoomMap:
+def asked_plan(request: Request, plans: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, say = request.query_params, texts_in(request)
     term = params.get("periodo", plans.usual)
@@ -286,12 +286,12 @@ def asked_plan(request: Request, plans: RoomMaps) -> RoomMap:
         raise HTTPException(404, say("rooms.no_term", term=term)) from None
 
 
-def address_of(plan: RoomMap, plans: RoomMaps) -> str:
+def address_of(plan: RoomMap, plans: RoomMapBuilder) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
     return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
 
 
-def publish(hub: LiveUpdateHub, plans: RoomMaps, change: HistoryUpdate) -> None:
+def publish(hub: LiveUpdateHub, plans: RoomMapBuilder, change: HistoryUpdate) -> None:
     """Publish the live updates for a change of the read model.
 
     `campus/TERM` carries the state of all rooms, and is sent only for terms that a page has requested. `request/NUMBER`

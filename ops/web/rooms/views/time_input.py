@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.imports.time_parser import AmbiguousText, MeetingTimeParser
+from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.translations import Translations
 from ops.web.rooms.views.messages import told
 from projections.rooms.domain.meeting_times import Hours
@@ -28,6 +28,6 @@ def hours_typed(text: str, say: Translations) -> TimeInput:
         return TimeInput("")
     try:
         return TimeInput(text, MeetingTimeParser([text]).read(text))
-    except AmbiguousText as unclear:
+    except TimeParseError as unclear:
         [sentence] = told([unclear.remark], say)
         return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.text.times import times_in_words, weeks_in_words
-from projections.rooms.queries.timetable import Meeting, OpeningHours
+from projections.rooms.queries.timetable import Meeting, TimetableExtent
 
-USUAL: Final = OpeningHours(8 * 60, 18 * 60, 5)
+USUAL: Final = TimetableExtent(8 * 60, 18 * 60, 5)
 """The grid always covers these hours and days, so that users can request an empty room from it."""
 
 ASKED_MINUTES: Final = 60
@@ -70,10 +70,10 @@ def lasting(minutes: int) -> str:
     return f"h{minutes // 60} m{minutes % 60}"
 
 
-def hours_drawn(opening: OpeningHours | None) -> OpeningHours:
+def hours_drawn(opening: TimetableExtent | None) -> TimetableExtent:
     """Return the range that the grid covers: at least USUAL, and starting on a full hour."""
     first, last, days = opening or USUAL
-    return OpeningHours(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
+    return TimetableExtent(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
 
 def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[GridBlock]:

@@ -13,13 +13,13 @@ from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
 from nodes.config.cluster import ConfigError, one_host
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from nodes.replication.datadir import initialise, open_log, register_path
 
 
 def test_such_a_log_is_opened_with_its_engine_only_and_there_is_no_register(tmp_path: Path) -> None:
     without = one_host(tmp_path, cluster_id="c")
-    config, own = replace(without, engine=EngineConfig(("nats://n:1",), "s")), without.server("a")
+    config, own = replace(without, engine=JetStreamConfig(("nats://n:1",), "s")), without.server("a")
     initialise(config)
     assert not register_path(config.witness.data).exists()
     open_log(without, own).close()

@@ -21,7 +21,7 @@ from es.replication.digests import SMALL_LOG_INTERVAL_US
 from es.replication.messages import Batches, Registered, StateDigest
 from es.testing.example_ledger import Credit, Ledger
 from nodes.replication.digests import hashing_process
-from nodes.replication.digests.manager import NO_DIGEST, RESEND_US, RESTART_US, StateDigests
+from nodes.replication.digests.manager import NO_DIGEST, RESEND_US, RESTART_US, DigestManager
 from tests.process.running_cluster import wait_for
 from tests.unit.replication.driver import CLUSTER, B, Driver, register
 from tests.waiting import WITHIN_S
@@ -46,7 +46,7 @@ class Primary:
 
     def __init__(self, machine: Ledger) -> None:
         self.driver = Driver(machines=[machine])
-        self.digests = StateDigests(self.driver.replica.node, ["a", "b"])
+        self.digests = DigestManager(self.driver.replica.node, ["a", "b"])
         self.driver.become_primary()
         self.driver.ask("ana", Credit("r1", 5))
         self.driver.fsync()

@@ -16,7 +16,7 @@ from es.replication.effects import RoleChanged
 from es.replication.primary import InFlightBatch
 from es.replication.role_transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, Histogram
-from nodes.replication.metrics import KernelMetrics
+from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.recent_failovers import EXPORTED_FOR_US, FAILOVERS_MAX, RecentFailovers
 from projections.rooms import machine
 from projections.rooms.commands import Reserve
@@ -30,7 +30,7 @@ class Shown:
     """The metrics of one simulated server, as a scrape reads them."""
 
     def __init__(self, servers: SimulatedServers, node: str, directory: Path) -> None:
-        self.metrics = KernelMetrics(node, servers.replica(node), lambda: 4_096, directory, ClockReading(0, 7_000_000))
+        self.metrics = ReplicaMetrics(node, servers.replica(node), lambda: 4_096, directory, ClockReading(0, 7_000_000))
         self._node = node
         self._registry = CollectorRegistry()
         self._registry.register(self.metrics)

@@ -10,7 +10,7 @@ from nodes.config.cluster import one_host
 from nodes.process.loop import Loop
 from nodes.replication import register_file
 from nodes.replication.datadir import initialise, register_path
-from nodes.replication.witness import WitnessShell
+from nodes.replication.witness import WitnessProcess
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
@@ -29,7 +29,7 @@ def test_a_register_is_durable_before_a_restarted_witness_speaks_of_it(
     saved: list[tuple[Path, bytes]] = []
     monkeypatch.setattr(register_file, "save", lambda path, record: saved.append((path, record)))
     loop, context = Loop(), sockets.context()
-    shell = WitnessShell(config, loop, context, Authenticator(OPEN, loop, context, NODES_ALONE))
+    shell = WitnessProcess(config, loop, context, Authenticator(OPEN, loop, context, NODES_ALONE))
     assert saved == [(path, stored)]
     shell.close()
     loop.close()

@@ -11,18 +11,18 @@ from typing import Any
 import pytest
 
 from nodes.rooms import latency_file
-from nodes.rooms.latency_file import FILE_NAME, OLD_NAME, TimingWriter, read_timings
+from nodes.rooms.latency_file import FILE_NAME, OLD_NAME, LatencyFileWriter, read_timings
 from projections.rooms.history.latency import LatencySample
 
 T1 = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 
 
-def add(writer: TimingWriter, us: int, transaction_id: str = T1) -> None:
+def add(writer: LatencyFileWriter, us: int, transaction_id: str = T1) -> None:
     writer.add([("ack_res", "lbb", "ACCEPTED", 3, 17, transaction_id, 1_000 + us, us)])
 
 
 def written(directory: Path, *us: int, file_bytes: int = latency_file.FILE_BYTES) -> None:
-    writer = TimingWriter(directory, file_bytes)
+    writer = LatencyFileWriter(directory, file_bytes)
     for one in us:
         add(writer, one)
     writer.close()
@@ -37,7 +37,7 @@ def read(directory: Path) -> list[LatencySample]:
 
 @pytest.mark.parametrize("transaction_id", [T1, T1.upper(), "registrar's own id", "facultad de ingeniería " * 8])
 def test_what_was_added_is_read_again(tmp_path: Path, transaction_id: str) -> None:
-    writer = TimingWriter(tmp_path)
+    writer = LatencyFileWriter(tmp_path)
     sol_prop = ("sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250)
     program = ("program", "lbb", "INVALID", (1 << 31) - 1, 17, transaction_id, 10_001_000, 10_000_000, "CONFLICT")
     writer.add([sol_prop, program])
@@ -99,7 +99,7 @@ def test_a_block_that_was_cut_or_altered_is_passed_over_and_written_over(tmp_pat
 
 def test_more_than_may_wait_is_counted_and_lost(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / FILE_NAME)  # a disk that hangs until somebody closes the other end
-    writer = TimingWriter(tmp_path, pending_max=5)
+    writer = LatencyFileWriter(tmp_path, pending_max=5)
     add(writer, 0)
     other_end = opened_by_the_writer(tmp_path / FILE_NAME)
     for us in range(1, 10):
@@ -132,7 +132,7 @@ def test_a_disk_that_refuses_costs_timings_and_nothing_else(tmp_path: Path, monk
             return super().write(data)
 
     monkeypatch.setattr(latency_file, "FileIO", Full)
-    writer = TimingWriter(tmp_path)
+    writer = LatencyFileWriter(tmp_path)
     add(writer, 1)
     while writer.lost == 0:
         os.sched_yield()

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from nodes.config.cluster import ClusterConfig, one_host
-from nodes.config.engine import EngineConfig
+from nodes.config.engine import JetStreamConfig
 from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import assemble, fetch_status, label, not_ours, process_names, unreadiness
 from ops.lab.scratch_directory import free_base_port
@@ -62,7 +62,7 @@ def test_ready_means_one_active_all_in_sync_and_followed(config: ClusterConfig, 
 def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_whether_it_is_in_sync(
     config: ClusterConfig, answers: Answers
 ) -> None:
-    config = replace(config, engine=EngineConfig(("nats://n:1",), "s"))
+    config = replace(config, engine=JetStreamConfig(("nats://n:1",), "s"))
     led = {"in_sync": ["a", "engine"], "ready": True}
     answers = {name: {**(answers[name] or {}), **led} for name in process_names(config)}
     observed = assemble(config, answers)

@@ -27,7 +27,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
-from projections.rooms.state.term import Occupancy, Timetable
+from projections.rooms.state.term import OccupancyCounts, Timetable
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.queries.test_room_status import told
 
@@ -91,7 +91,7 @@ def test_a14_a_room_is_shared_by_the_hour(driver: Driver) -> None:
     assert driver.allocate("t3", 1, 0, fit=Requirements(45, hours=LATER)).classrooms == ("A1",)
     assert driver.allocate("t4", 1, 0, fit=Requirements(45, hours=MONDAY)).classrooms == ("A2",)
     term = driver.machine.inventory.terms[TERM]
-    assert term.classrooms() == Occupancy(0, 0, 0, 0, 0, shared=2)
+    assert term.classrooms() == OccupancyCounts(0, 0, 0, 0, 0, shared=2)
     denied = driver.reserve("t5", 1, 0, fit=Requirements(45, hours=MONDAY))
     assert denied.reason == "not enough rooms with 45 seats are free at MO 08:00-09:50"
     assert driver.reserve("t6", 1, 0).reason == "not enough rooms are free"

@@ -12,9 +12,9 @@ from projections.rooms.history.latency import (
     FACULTY,
     SERVER,
     FinalReply,
+    LatencyReadModel,
     LatencySample,
     LatencySource,
-    RequestTimings,
     key_of,
 )
 from projections.rooms.machine import RoomsMachine
@@ -48,8 +48,8 @@ FACULTY_TIMINGS = [
 TOLD = FinalReply(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", None, 1, 1, 700, 1_400)
 
 
-def folded(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> RequestTimings:
-    model = RequestTimings()
+def folded(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> LatencyReadModel:
+    model = LatencyReadModel()
     for batch in history().batches:
         model.feed(batch)
     for source, timings in sources:
@@ -59,7 +59,7 @@ def folded(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> RequestTi
 
 
 def test_a_program_keeps_its_registered_name() -> None:
-    driver, model = history(), RequestTimings()
+    driver, model = history(), LatencyReadModel()
     driver.reserve("t3", 1, 0, program="Física")
     for batch in driver.batches:
         model.feed(batch)
@@ -80,7 +80,7 @@ def test_a_request_is_one_row_for_all_sources() -> None:
 
 
 def test_the_order_in_which_they_speak_does_not_matter() -> None:
-    model = RequestTimings()
+    model = LatencyReadModel()
     model.tell(TOLD)
     for source, timings in ((F, FACULTY_TIMINGS), (A, SERVER_TIMINGS)):
         for one in timings:
@@ -106,7 +106,7 @@ def test_what_the_program_was_told_outranks_the_log() -> None:
 
 def test_who_was_refused_is_known_by_id_and_code() -> None:
     refused = timing(1, "program", 900, 400, "UNAVAILABLE", T2)._replace(code="LIMIT_REACHED")
-    model = RequestTimings()
+    model = LatencyReadModel()
     model.take(F, timing(1, "sol_res", 800, 300, transaction_id=T1))
     model.take(F, refused._replace(number=2))
     first, second = model.requests.values()
@@ -117,7 +117,7 @@ def test_who_was_refused_is_known_by_id_and_code() -> None:
     assert (second.ended, second.status, second.code) == ("DENIED", "UNAVAILABLE", "LIMIT_REACHED"), "what it was told"
     model.take(F, refused._replace(number=3, status="DENIED", code="NOT_ENOUGH_ROOMS"))
     assert (second.status, second.code) == ("DENIED", "NOT_ENOUGH_ROOMS"), "it asked again"
-    assert second == RequestTimings.from_plain(json.loads(json.dumps(model.to_plain()))).requests[1, key_of(T2)]
+    assert second == LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain()))).requests[1, key_of(T2)]
 
 
 def test_sol_in_to_res_out_is_told_only_where_one_server_saw_both() -> None:
@@ -135,7 +135,7 @@ def test_a_takeover_has_its_phases() -> None:
     driver.now_us += 3_000
     driver.reserve(str(uuid4()), 1, 0)
     driver.reserve(str(uuid4()), 1, 0)
-    model = RequestTimings()
+    model = LatencyReadModel()
     for batch in driver.batches:
         model.feed(batch)
     [recovery] = model.recoveries
@@ -145,12 +145,12 @@ def test_a_takeover_has_its_phases() -> None:
 
 def test_it_goes_on_from_what_was_kept() -> None:
     driver = history()
-    model = RequestTimings()
+    model = LatencyReadModel()
     for batch in driver.batches[:-1]:
         model.feed(batch)
     for one in SERVER_TIMINGS[:1]:
         model.take(A, one)
-    again = RequestTimings.from_plain(json.loads(json.dumps(model.to_plain())))
+    again = LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain())))
     again.feed(driver.batches[-1])
     for one in SERVER_TIMINGS:
         again.take(A, one)
@@ -169,7 +169,7 @@ def test_what_it_has_read_it_passes_over() -> None:
 
 
 def test_the_oldest_request_is_forgotten_and_counted() -> None:
-    model = RequestTimings(requests_max=1)
+    model = LatencyReadModel(requests_max=1)
     for batch in history().batches:
         model.feed(batch)
     assert [row.transaction_id for row in model.requests.values()] == [T2]

@@ -13,7 +13,7 @@ import zmq
 
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.rooms import wire
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, PendingRequest, run_crowd
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend, run_crowd
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
@@ -37,7 +37,7 @@ def crowd(
     script = _Script(router, answer)
     thread = Thread(target=script.run)
     thread.start()
-    wishes = [PendingRequest(faculty, ProgramRequest(f"Programa {n}", 7, 2, "t", f"id-{n}")) for n in range(programs)]
+    wishes = [RequestToSend(faculty, ProgramRequest(f"Programa {n}", 7, 2, "t", f"id-{n}")) for n in range(programs)]
     try:
         told = _run(replace(config, timing=timing), wishes, in_flight_max, context)
     finally:
@@ -48,7 +48,7 @@ def crowd(
     return told, script.at_once_max
 
 
-def _run(config: ClusterConfig, wishes: list[PendingRequest], in_flight_max: int, context: Context) -> list[FinalReply]:
+def _run(config: ClusterConfig, wishes: list[RequestToSend], in_flight_max: int, context: Context) -> list[FinalReply]:
     seen: list[FinalReply] = []
     told = run_crowd(config, wishes, in_flight_max, context, lambda _: OPEN, seen.append)
     assert seen == told

@@ -14,7 +14,7 @@ import zmq
 from nodes.config.cluster import one_host
 from nodes.rooms import wire
 from nodes.rooms.clients import ordered_requests
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, PendingRequest
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
@@ -71,7 +71,7 @@ def sent(
     """What a faculty was asked, and the status of each result. No more is sent after the result of `last`."""
     faculty = Faculty(answer)
     there = replace(one_host(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint)
-    wishes = [PendingRequest(there, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)]
+    wishes = [RequestToSend(there, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)]
     results: dict[str, str] = {}
 
     def on_result(faculty_id: int, res: Res) -> bool:

@@ -15,7 +15,7 @@ from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms import principals
-from nodes.rooms.latency_file import TimingWriter
+from nodes.rooms.latency_file import LatencyFileWriter
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.server.broker import Broker
 from nodes.rooms.server.frontend import Frontend
@@ -62,7 +62,7 @@ class House:
             self.servers.replica("a"),
             cast(Broker, Workers()),
             self.simulated.metrics,
-            TimingWriter(keys),
+            LatencyFileWriter(keys),
             requests_of=ENDPOINTS.get,
             workers_for_all=False,
             limits=RateLimits(),

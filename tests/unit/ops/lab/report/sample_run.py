@@ -17,7 +17,7 @@ from ops.lab.report.run_record import (
     ResourceUsage,
     RunRecord,
 )
-from projections.rooms.history.latency import FailoverTiming, FinalReply, RequestTimings
+from projections.rooms.history.latency import FailoverTiming, FinalReply, LatencyReadModel
 
 PROGRAMS = ("Álgebra", "Física")
 ASYNC, LBB = LoadSpec("async", 7, 2), LoadSpec("lbb", 10, 4)
@@ -74,9 +74,9 @@ def everything_told() -> list[FinalReply]:
     return requests
 
 
-def model() -> RequestTimings:
+def model() -> LatencyReadModel:
     """Every second ms of a request was spent at the server."""
-    made = RequestTimings()
+    made = LatencyReadModel()
     for one in everything_told():
         made.tell(one)
     for request in made.requests.values():

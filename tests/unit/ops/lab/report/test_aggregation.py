@@ -7,7 +7,7 @@ from pathlib import Path
 from ops.lab.report.aggregation import figures
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.tables import OUTCOMES
-from projections.rooms.history.latency import LatencySample, LatencySource, RequestTimings
+from projections.rooms.history.latency import LatencyReadModel, LatencySample, LatencySource
 from tests.unit.ops.lab.report.sample_run import ASYNC, ROUNDS, a_report, config, everything_told, told
 
 
@@ -22,7 +22,7 @@ def test_a_load_is_all_its_rounds_and_nothing_else(tmp_path: Path) -> None:
 
 
 def test_who_was_refused_has_his_answer(tmp_path: Path) -> None:
-    made = RequestTimings()
+    made = LatencyReadModel()
     statuses = ("ACCEPTED", "DENIED", "CANCELED", "UNAVAILABLE", "UNAVAILABLE", "INVALID", "UNKNOWN")
     for number, status in enumerate(statuses):
         made.tell(told(number, "stress-0", ASYNC, status))

@@ -21,13 +21,13 @@ from ops.cluster.applications import principals_of
 from ops.cluster.directory import config_in_force, prepare
 from ops.web.authentication import UserSessions
 from ops.web.chat.app import part
-from ops.web.chat.program_rooms import ProgramRooms
+from ops.web.chat.program_rooms import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
 from ops.web.chat.websocket_session import SharedChatState
 from ops.web.rooms import app as rooms_part
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import build
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -67,8 +67,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
     make_missing(config.keys, principals_of(config))
     let_in(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
     follower, place = LogFollower(config), place_of(directory)
-    plans = RoomMaps(follower, config)
-    rooms = ProgramRooms(follower, plans, ["Biología"])
+    plans = RoomMapBuilder(follower, config)
+    rooms = ProgramScheduleCache(follower, plans, ["Biología"])
     messages = part(SharedChatState(place, rooms, RoomAnnouncer(follower, plans, place), SendDeduplicator()))
     parts = [rooms_part.part(config, directory, follower), messages]
     app, _ = build(parts, UserSessions(config, directory), config.web.hosts)

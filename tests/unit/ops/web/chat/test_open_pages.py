@@ -6,7 +6,7 @@ import pytest
 
 from nodes.keys.principals import Principal
 from ops.web.chat import open_pages
-from ops.web.chat.open_pages import PAGES_MAX, OpenPages
+from ops.web.chat.open_pages import PAGES_MAX, OpenPageLimiter
 
 ANA, EVA, LUIS = (Principal("user", name) for name in ("ana", "eva", "luis"))
 
@@ -14,7 +14,7 @@ ANA, EVA, LUIS = (Principal("user", name) for name in ("ana", "eva", "luis"))
 def test_who_is_in_stays_in(monkeypatch: pytest.MonkeyPatch) -> None:
     assert PAGES_MAX == 1_000
     monkeypatch.setattr(open_pages, "PAGES_MAX", 2)
-    pages = OpenPages()
+    pages = OpenPageLimiter()
     assert pages.open(ANA)
     assert pages.open(LUIS)
     assert not pages.open(EVA)

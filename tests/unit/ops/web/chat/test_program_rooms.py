@@ -13,10 +13,10 @@ from nodes.config.cluster import one_host
 from ops.chat.bootstrap import ChatLocation
 from ops.text.translations import texts_of
 from ops.web.chat import program_rooms as module
-from ops.web.chat.program_rooms import ProgramRooms, ScheduleDay
+from ops.web.chat.program_rooms import ProgramScheduleCache, ScheduleDay
 from ops.web.chat.room_announcer import TOLD, RoomAnnouncer
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of
@@ -30,12 +30,12 @@ ANA = "operator:ana"
 
 
 @pytest.fixture
-def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, LogFollower, ProgramRooms]:
+def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, LogFollower, ProgramScheduleCache]:
     monkeypatch.setattr(module, "SHARE", 0)
     config = one_host(tmp_path, cluster_id="campus")
     follower, driver = LogFollower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
     driver.begin_epoch()
-    return driver, follower, ProgramRooms(follower, RoomMaps(follower, config), ["Arte"])
+    return driver, follower, ProgramScheduleCache(follower, RoomMapBuilder(follower, config), ["Arte"])
 
 
 def follow(driver: Driver, follower: LogFollower) -> None:
@@ -45,7 +45,7 @@ def follow(driver: Driver, follower: LogFollower) -> None:
 
 
 @pytest.fixture
-def now(campus: tuple[Driver, LogFollower, ProgramRooms]) -> Callable[[str], Sequence[ScheduleDay] | None]:
+def now(campus: tuple[Driver, LogFollower, ProgramScheduleCache]) -> Callable[[str], Sequence[ScheduleDay] | None]:
     """The days that a group's page shows at once."""
 
     def look(group: str) -> Sequence[ScheduleDay] | None:
@@ -58,7 +58,7 @@ def now(campus: tuple[Driver, LogFollower, ProgramRooms]) -> Callable[[str], Seq
 
 
 def test_a_program_has_the_rooms_that_it_has_now(
-    campus: tuple[Driver, LogFollower, ProgramRooms], now: Callable[[str], Sequence[ScheduleDay] | None]
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], now: Callable[[str], Sequence[ScheduleDay] | None]
 ) -> None:
     driver = campus[0]
     assert now("Avisos") is None
@@ -77,7 +77,7 @@ def test_a_program_has_the_rooms_that_it_has_now(
 
 
 def test_the_present_class_comes_first(
-    campus: tuple[Driver, LogFollower, ProgramRooms], monkeypatch: pytest.MonkeyPatch
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     driver, follower, rooms = campus
     every_day = hours_of([f"{day} 08:00-09:50" for day in DAYS])
@@ -101,11 +101,11 @@ def test_the_present_class_comes_first(
 
 
 def test_a_group_reads_of_each_change_in_the_readers_language(
-    campus: tuple[Driver, LogFollower, ProgramRooms], tmp_path: Path
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], tmp_path: Path
 ) -> None:
     driver, follower, _ = campus
     place = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
-    announcer = RoomAnnouncer(follower, RoomMaps(follower, one_host(tmp_path, cluster_id="campus")), place)
+    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, one_host(tmp_path, cluster_id="campus")), place)
 
     def told(language: str = "en") -> Mapping[str, str]:
         """What the groups read last."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from nodes.config.cluster import one_host
 from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMaps
+from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -17,7 +17,7 @@ from tests.unit.rooms.driver import Driver
 def test_pages_mean_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
     config = replace(one_host(tmp_path, cluster_id="campus"), term="2026-1")
     follower, driver = LogFollower(config), Driver(RoomsMachine(default_catalog()))
-    plans = RoomMaps(follower, config)
+    plans = RoomMapBuilder(follower, config)
 
     def meant() -> str:
         for batch in driver.batches:

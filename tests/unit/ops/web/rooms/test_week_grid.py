@@ -10,7 +10,7 @@ from ops.text.translations import LANGUAGES, texts_of
 from ops.web.rooms.views.week_grid import GridBlock, blocks_of, hours_drawn
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, hours_of
-from projections.rooms.queries.timetable import Meeting, OpeningHours
+from projections.rooms.queries.timetable import Meeting, TimetableExtent
 
 
 def meeting(start: int, end: int, group: str, day: int | None = 0) -> Meeting:
@@ -42,8 +42,8 @@ def test_who_has_a_room_all_week_fills_the_day() -> None:
 
 
 def test_the_usual_hours_are_drawn_and_all_at_which_there_are_meetings() -> None:
-    assert hours_drawn(OpeningHours(7 * 60 + 30, 1340, 2)) == (7 * 60, 1340, 5)
-    assert hours_drawn(OpeningHours(9 * 60, 11 * 60, 6)) == (8 * 60, 18 * 60, 6)
+    assert hours_drawn(TimetableExtent(7 * 60 + 30, 1340, 2)) == (7 * 60, 1340, 5)
+    assert hours_drawn(TimetableExtent(9 * 60, 11 * 60, 6)) == (8 * 60, 18 * 60, 6)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
