@@ -15,7 +15,7 @@ An LMDB commit writes pages, calls fdatasync and then writes one meta page synch
 throughout, so a commit in the writer thread does not block the event loop (R9).
 
 The memory map never extends past the end of the file, and the file is extended with durable zeros before the map grows
-(`es.durability`). A commit therefore only overwrites durable blocks. It neither waits for nor depends on the file
+(`es.durable_files`). A commit therefore only overwrites durable blocks. It neither waits for nor depends on the file
 system's journal, which can falsely report that a new file size is durable.
 """
 
@@ -38,7 +38,7 @@ import lmdb.verify
 import msgpack
 
 from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, stamp_of
-from es.durability import DISK_REFUSES, flush_directory, preallocate
+from es.durable_files import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
 from es.file_descriptors import open_file
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity

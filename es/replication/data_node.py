@@ -17,9 +17,9 @@ from es.replication.digests import interval_us
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
 from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
-from es.replication.record_names import PROMISED as PROMISED
-from es.replication.record_names import PROPOSED as PROPOSED
-from es.replication.record_names import REGISTER as REGISTER
+from es.replication.metadata_keys import PROMISED as PROMISED
+from es.replication.metadata_keys import PROPOSED as PROPOSED
+from es.replication.metadata_keys import REGISTER as REGISTER
 from es.replication.timing import Timing
 
 NodeWhy: TypeAlias = Literal[

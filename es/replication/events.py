@@ -46,7 +46,7 @@ class ClockAnomaly(NamedTuple):
 class ReadConfirmed(NamedTuple):
     """A no-op whose commit proves that the server was still primary when it received a read.
 
-    It is written only to logs stored by an engine (`es.engine`), and only if the batch has no other event.
+    It is written only to logs stored by an engine (`es.external_log`), and only if the batch has no other event.
     """
 
 

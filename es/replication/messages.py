@@ -44,7 +44,7 @@ class Member(NamedTuple):
 
 
 ENGINE = Member("engine", "log")
-"""The member that represents an external engine (`es.engine`). It is always in sync with the primary."""
+"""The member that represents an external engine (`es.external_log`). It is always in sync with the primary."""
 
 
 class Register(NamedTuple):
@@ -164,7 +164,7 @@ class RolledBack(NamedTuple):
 
 
 class Checkpointed(NamedTuple):
-    """Any → any: a signed checkpoint (`es.log.checkpoint`).
+    """Any → any: a signed checkpoint (`es.log.signed_checkpoint`).
 
     A node sends its own checkpoint to peers for safekeeping, and they send their stored copy back to it. The server and
     witness processes handle this message, not their pure cores.

@@ -133,7 +133,7 @@ class Replica:
 
     @property
     def has_engine(self) -> bool | None:
-        """Whether the external engine (`es.engine`) is responding, or None if the cluster does not use one."""
+        """Whether the external engine (`es.external_log`) is responding, or None if the cluster does not use one."""
         return None
 
     def is_in_sync(self, now: ClockReading) -> bool:

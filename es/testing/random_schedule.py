@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from es.machine import Machine
 from es.replication.timing import Timing
 from es.testing.cluster import Workload
-from es.testing.coverage import CoverageCluster, FaultCoverage
+from es.testing.fault_coverage import CoverageCluster, FaultCoverage
 from es.testing.fault_injector import CALMING_US, FaultInjector
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster

@@ -23,7 +23,7 @@ from nodes.chat.service_base import ChatService, ServiceContext
 from nodes.chat.wire import BUSY, OK, OVERTAKEN, Hold, Lock, Register
 from nodes.keys import principals
 from nodes.process.logs import logger
-from projections.chat.registry import BeginEpoch, Confirm
+from projections.chat.group_membership import BeginEpoch, Confirm
 
 CONFIRM_US: Final = 250_000
 REGISTER_US: Final = 1_000_000

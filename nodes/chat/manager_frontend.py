@@ -39,7 +39,7 @@ from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.replication.application import ApplicationFrontend, FrontendContext
 from nodes.transport.listener import PeerSession
-from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, RegistryAnswer, RegistryCommand
+from projections.chat.group_membership import NAME, UNKNOWN_GROUP, UNKNOWN_USER, RegistryAnswer, RegistryCommand
 
 REGISTER_US: Final = 1_000_000
 LOAD_US: Final = 250_000

@@ -15,7 +15,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
 from nodes.transport.curve import CurveSecurity, security_of
-from nodes.transport.reconnect import Reconnector
+from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.sockets import Context, Socket, request_dealer, send_parts
 
 UNHEARD_MAX: Final = 64

@@ -27,7 +27,7 @@ from nodes.chat.wire import (
     Unlock,
 )
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
-from projections.chat.registry import (
+from projections.chat.group_membership import (
     BeginEpoch,
     Confirm,
     CreateGroup,

@@ -25,7 +25,7 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
-from projections.chat.registry import GroupRegistry
+from projections.chat.group_membership import GroupRegistry
 
 _SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
     "binder": NameService, principals.LOCK: LockService, principals.STORE: StoreService,

@@ -24,7 +24,7 @@ from nodes.replication.metrics import ignored_family
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import Listener
-from nodes.transport.rebind import reopen
+from nodes.transport.reopen_on_key_change import reopen
 
 
 class ServiceContext(NamedTuple):

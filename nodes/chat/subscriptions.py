@@ -21,7 +21,7 @@ from nodes.chat.recent_message_numbers import RecentNumbers
 from nodes.chat.wire import FOLLOWING, NOT_HERE, OK, QUORUM, Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, encode_map
-from projections.chat.registry import NAME, UNKNOWN_GROUP, UNKNOWN_USER, GroupRegistry
+from projections.chat.group_membership import NAME, UNKNOWN_GROUP, UNKNOWN_USER, GroupRegistry
 
 LEASE_US: Final = 6_000_000
 SETTLING_US: Final = LEASE_US

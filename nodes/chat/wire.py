@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from es.name_validation import TEXT_CHARS_MAX, is_name, is_plain
 from nodes.keys.principals import is_person_name
 from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
-from projections.chat.registry import (
+from projections.chat.group_membership import (
     GROUPS_OF_USER_MAX,
     BeginEpoch,
     Confirm,

@@ -34,7 +34,7 @@ from nodes.config.cluster import (
     default_witness,
     one_host,
 )
-from nodes.config.engine import JetStreamConfig
+from nodes.config.jetstream import JetStreamConfig
 from nodes.config.schema import (
     ENGINE,
     FACULTY,

@@ -28,7 +28,7 @@ from nodes.config.cluster import (
     WORKERS_MAX,
     ConfigError,
 )
-from nodes.config.engine import ENGINE_REPLICAS
+from nodes.config.jetstream import ENGINE_REPLICAS
 
 TERMS_MAX = 1_000
 SHOWN_CHARS_MAX = 80

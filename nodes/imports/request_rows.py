@@ -26,7 +26,7 @@ from nodes.imports.columns import (
     held_by,
     vocabulary,
 )
-from nodes.imports.faculties import FacultyResolver
+from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.table_detection import DetectedTable

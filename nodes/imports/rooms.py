@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from es.name_validation import TEXT_CHARS_MAX, composed, is_name
 from nodes.imports.cells import labels_in, says_nothing
 from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, shortened
-from nodes.imports.faculties import FacultyResolver
+from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import Row, read_source
 from nodes.imports.room_types import LEFT_OUT, is_plain_kind, kind_of, meant_by

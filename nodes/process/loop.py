@@ -23,7 +23,7 @@ from typing import Any, Final, Protocol
 import zmq
 from zmq.backend import zmq_poll
 
-from es.durability import DISK_REFUSES
+from es.durable_files import DISK_REFUSES
 from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger

@@ -23,7 +23,7 @@ from es.replication.messages import members as in_sync
 from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known, seeded
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.process.logs import READING, logger
-from nodes.replication import register_file
+from nodes.replication import witness_state_file
 
 REGISTER_FILE = "register"
 KNOWN = "known"
@@ -75,7 +75,7 @@ def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
             f"{path} is missing, but the servers have a history: stop the servers and run "
             "`aulario witness --rebuild` to rebuild it from their data"
         )
-    register_file.create(path, _first_register(config, [member for member in members if member]).pack())
+    witness_state_file.create(path, _first_register(config, [member for member in members if member]).pack())
 
 
 def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
@@ -97,7 +97,7 @@ def restore_register(config: ClusterConfig, server: ServerConfig) -> None:
     finally:
         log.close()
     register = Register(config.cluster_id, epoch, member, (member,), witness_generation=1)
-    register_file.create(register_path(config.witness.data), register.pack())
+    witness_state_file.create(register_path(config.witness.data), register.pack())
 
 
 def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> LmdbLog:
@@ -229,7 +229,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
         register = _seeded([one for one in registers if one is not None])
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
-        register_file.create(path, register.pack())
+        witness_state_file.create(path, register.pack())
         _delete_known(config)
         return RegisterRebuildResult(True, absent)
     finally:
@@ -258,7 +258,7 @@ def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Mem
 
 def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
     """Return the witness's register, or None if there is none. Raises LogDamaged or WrongCluster."""
-    record = register_file.load(path)
+    record = witness_state_file.load(path)
     if record is None:
         return None
     register = unpack_register(record)

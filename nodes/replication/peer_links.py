@@ -36,7 +36,7 @@ from nodes.process.loop import Loop, drain
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.reconnect import Reconnector
+from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.sockets import Context, Socket
 

@@ -40,7 +40,6 @@ from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
-from nodes.replication.checkpoints.issuer import CheckpointIssuer, how_to_refill
 from nodes.replication.client_sockets import ClientSockets
 from nodes.replication.digests.manager import DigestManager
 from nodes.replication.digests.metrics import DigestMetrics
@@ -48,17 +47,18 @@ from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.replication.log_writer import LogWriter
 from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.peer_links import PeerLinks
-from nodes.replication.progress_log import ProgressLogger
 from nodes.replication.server_status import ServerStatus
+from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, how_to_refill
 from nodes.replication.snapshots.manager import SnapshotManager
+from nodes.replication.startup_progress import ProgressLogger
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
-from nodes.transport.rebind import reopen
+from nodes.transport.reopen_on_key_change import reopen
 
 if TYPE_CHECKING:
-    from nodes.engine.jetstream import JetStreamLink
+    from nodes.jetstream.replica_link import JetStreamLink
 
 DOORS: Final = (
     authorization.REQUESTS,
@@ -96,8 +96,8 @@ class Server:
             self.replica = Replica(*begun)
             self._links = PeerLinks(config, own, loop, context, authenticator, self._on_message)
         else:
-            from es.engine.replica import ExternalLogReplica
-            from nodes.engine.jetstream import JetStreamLink
+            from es.external_log.replica import ExternalLogReplica
+            from nodes.jetstream.replica_link import JetStreamLink
 
             replica = ExternalLogReplica(*begun, rank=config.rank(own), copies=config.engine.replicas // 2 + 1)
             self.replica, self._links = replica, JetStreamLink(config, own, loop, replica, self._on_message)

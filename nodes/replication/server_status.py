@@ -9,8 +9,8 @@ from es.replication.replica import Replica
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.process.loop import read_clock
 from nodes.replication.application import ApplicationFrontend
-from nodes.replication.checkpoints.issuer import CheckpointIssuer
 from nodes.replication.digests.manager import DigestManager
+from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer
 from nodes.transport.authenticator import Authenticator
 
 

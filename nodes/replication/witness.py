@@ -22,17 +22,17 @@ from nodes.keys import principals
 from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
-from nodes.replication import register_file
-from nodes.replication.checkpoints.witness import WitnessCheckpoints
+from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.replication.metrics import ignored_family
+from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.rebind import reopen
 from nodes.transport.rejection_log import IDENTITY
+from nodes.transport.reopen_on_key_change import reopen
 
 SHELL_WHYS: Final = ("malformed", PEER_GONE)
 
@@ -51,13 +51,13 @@ class WitnessProcess(Collector):
     ) -> None:
         self._config = config
         self._path = register_path(config.witness.data)
-        stored = register_file.load(self._path)
+        stored = witness_state_file.load(self._path)
         if stored is None:
             raise LogMissing(MISSING.format(self._path))
         register = unpack_register(stored)
         if register.cluster_id != config.cluster_id:
             raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {config.cluster_id!r}")
-        register_file.save(self._path, stored)  # a crash may have left the file visible but not yet flushed
+        witness_state_file.save(self._path, stored)  # a crash may have left the file visible but not yet flushed
         names = [server.name for server in config.servers]
         self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
@@ -125,7 +125,7 @@ class WitnessProcess(Collector):
     def _carry_out(self, effect: WitnessEffect, session: PeerSession) -> None:
         match effect:
             case SaveRegister(register):
-                register_file.save(self._path, register.pack())
+                witness_state_file.save(self._path, register.pack())
                 logger().info(
                     "register changed",
                     epoch=register.epoch,

@@ -21,9 +21,9 @@ from nodes.process.loop import PollRegistry, read_clock
 from nodes.transport.authorization import RolePermissions, is_configured
 from nodes.transport.connection_limits import ConnectionLimits, wanted_limits
 from nodes.transport.curve import CurveSecurity, NoSecurity
-from nodes.transport.inbound_limits import ENDED_MAX, DroppedConnection, MonitoredListener
 from nodes.transport.rejection_log import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, RejectionLog
 from nodes.transport.sockets import Context
+from nodes.transport.unread_data_limit import ENDED_MAX, DroppedConnection, MonitoredListener
 from nodes.transport.zap_handler import ZapHandler
 
 PEERS_MAX: Final = 10_000

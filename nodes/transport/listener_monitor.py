@@ -11,7 +11,7 @@ from zmq.backend import zmq_poll
 
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import drain, read_clock
-from nodes.transport import rejection_log, tcp
+from nodes.transport import rejection_log, tcp_inspection
 from nodes.transport.connection_limits import ConnectionLimiter, ExcessConnection
 from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, event_of, monitor
 
@@ -70,7 +70,7 @@ class ListenerMonitor:
         for frames in drain(self.events):
             event, value = event_of(frames)
             if event == zmq.EVENT_ACCEPTED:
-                self._open[value] = _AcceptedConnection(tcp.address_of(value), now.boot_us)
+                self._open[value] = _AcceptedConnection(tcp_inspection.address_of(value), now.boot_us)
                 self._handshakes += 1
                 self._evict(self._bounds.accepted(value, now.boot_us))
             elif event in (zmq.EVENT_HANDSHAKE_SUCCEEDED, zmq.EVENT_HANDSHAKE_FAILED_AUTH):
@@ -87,7 +87,7 @@ class ListenerMonitor:
 
     def is_open(self, fd: int) -> bool:
         """Return whether the connection is open, even if it was accepted before monitoring began."""
-        return fd in self._open or tcp.address_of(fd) != tcp.UNKNOWN_ADDRESS
+        return fd in self._open or tcp_inspection.address_of(fd) != tcp_inspection.UNKNOWN_ADDRESS
 
     def _on_end(self, fd: int, now: ClockReading) -> None:
         ended, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
@@ -106,7 +106,7 @@ class ListenerMonitor:
                 return
             why = rejection_log.HANDSHAKE
         self._handshakes = max(self._handshakes - 1, 0)
-        self._refuse(why, ended.address if ended is not None else tcp.UNKNOWN_ADDRESS)
+        self._refuse(why, ended.address if ended is not None else tcp_inspection.UNKNOWN_ADDRESS)
 
     def heard(self, fd: int, owner: str) -> None:
         """Record the owner of a connection that sent a message, and close any connections over the limit."""
@@ -122,20 +122,20 @@ class ListenerMonitor:
             self.read_connection_events()
         connection = self._open.get(fd)
         if connection is not None:
-            tcp.shut(fd, connection.address)
+            tcp_inspection.shut(fd, connection.address)
 
     def end_all_but(self, spared: Collection[int]) -> None:
         """Close all connections except those in `spared`. Legitimate peers reconnect immediately."""
         for fd, connection in self._open.items():
             if fd not in spared:
-                tcp.shut(fd, connection.address)
+                tcp_inspection.shut(fd, connection.address)
 
     def _evict(self, excess: Iterable[ExcessConnection]) -> None:
         for fd, owner in excess:
             connection = self._open.get(fd)
             if connection is not None:
                 self._evicted.add(fd)
-                tcp.shut(fd, connection.address)
+                tcp_inspection.shut(fd, connection.address)
                 self._refuse(rejection_log.TOO_MANY, connection.address, owner)
 
     def close(self) -> None:

@@ -40,7 +40,7 @@ handshake        invalid handshake: NULL or PLAIN instead of CURVE, the wrong se
 silent           the handshake timed out
 left             the peer disconnected during the handshake
 too_many         too many connections (nodes.transport.connection_limits)
-overrun          too much unread data (nodes.transport.inbound_limits), or a message with too many frames
+overrun          too much unread data (nodes.transport.unread_data_limit), or a message with too many frames
 """
 
 
@@ -59,7 +59,8 @@ class RejectionLog(Collector):
     def add(self, door: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = "") -> None:
         """Count and log a refusal at boot time `now_us`.
 
-        address   the peer's address; without the port if its key was refused, and nodes.transport.tcp.UNKNOWN_ADDRESS
+        address   the peer's address; without the port if its key was refused, and
+        nodes.transport.tcp_inspection.UNKNOWN_ADDRESS
                   if it has already disconnected
         key       the peer's principal and key fingerprint; only the fingerprint for an unknown key; None if there is no
                   key

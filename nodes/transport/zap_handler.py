@@ -15,8 +15,8 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.inbound_limits import UnreadDataLimiter
 from nodes.transport.sockets import Context, authentication_router
+from nodes.transport.unread_data_limit import UnreadDataLimiter
 
 VERSION: Final = b"1.0"
 TRY_LATER: Final = b"300"

@@ -12,7 +12,7 @@ from es.name_validation import composed
 from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.chat.rpc_client import calling
 from nodes.chat.wire import ShowGroup, ShowUser
-from nodes.keys.cluster_keys import revoke_keys
+from nodes.keys.key_management import revoke_keys
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import allowed_files, owner_of
 from ops.chat.bootstrap import NOTICES, OPERATOR, ChatLocation, add_user, let_in, place_of
@@ -21,7 +21,7 @@ from ops.chat.sign_in_links import link_of
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, printable
-from projections.chat.registry import CreateGroup, DestroyGroup, DestroyUser, Join, Leave
+from projections.chat.group_membership import CreateGroup, DestroyGroup, DestroyUser, Join, Leave
 
 role_option = click.option(
     "--as", "role", type=click.Choice(PERSONS), default=USER, show_default=True, help="The person's role in the chat."

@@ -12,12 +12,12 @@ from nodes.chat.quorum_client import COPIES
 from nodes.chat.rpc_client import RequestFailed, RpcClient, calling
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, PROFILES, ClusterConfig, ConfigError, ServiceConfig, one_host
 from nodes.config.file import render
-from nodes.keys.cluster_keys import make_keys, make_missing, not_let_in, rotate_keys
+from nodes.keys.key_management import make_keys, make_missing, not_let_in, rotate_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
 from ops.cluster.directory import config_in_force, config_path, is_cluster, write_whole
 from ops.terminal.time_zone import show_times_in
-from projections.chat.registry import EXISTS, CreateGroup, CreateUser, Join
+from projections.chat.group_membership import EXISTS, CreateGroup, CreateUser, Join
 
 BASE_PORT: Final = 5_700
 """Base port of the chat if the rooms cluster uses the default ports. Otherwise the chat uses the next port range."""

@@ -19,7 +19,7 @@ from typing import Any, Final
 import click
 
 from es.codec import Batch
-from es.durability import flush_directory
+from es.durable_files import flush_directory
 from es.errors import LogContradicted, LogDamaged, LogMissing
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
@@ -28,10 +28,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load, render
 from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
-from nodes.replication.checkpoints import files as checkpoint_files
 from nodes.replication.datadir import initialise, restore_register
+from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
-from ops.cluster.applications import kinds_of, principals_of
+from ops.cluster.application_lookup import kinds_of, principals_of
 from ops.cluster.directory import config_in_force, config_path, write_whole
 from ops.cluster.sample_faculties import faculty_names
 from ops.log.audit import broken_rules

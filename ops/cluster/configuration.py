@@ -13,7 +13,7 @@ import click
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig
 from nodes.config.file import render, sets_nothing
-from ops.cluster.applications import principals_of, roles_of
+from ops.cluster.application_lookup import principals_of, roles_of
 from ops.cluster.directory import (
     alone_in,
     config_in_force,
@@ -80,7 +80,7 @@ def init(
             remedy = "init does not change it: edit it, or pass these options to `aulario up`"
             raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
     from es.log.lmdb_log import DATA_FILE
-    from nodes.keys.cluster_keys import make_missing
+    from nodes.keys.key_management import make_missing
     from nodes.replication.datadir import initialise
     from ops.log.subprocess_reader import from_child
 

@@ -22,7 +22,7 @@ from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any
 
-from es.durability import naming
+from es.durable_files import naming
 from es.log.directory_lock import is_free, is_taken
 from nodes.config.cluster import (
     ASYNC,
@@ -38,8 +38,8 @@ from nodes.config.cluster import (
     one_host,
     pattern_of,
 )
-from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load, render
+from nodes.config.jetstream import JetStreamConfig
 from ops.cluster.sample_faculties import faculty_names
 
 FACULTIES = 10

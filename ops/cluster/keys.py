@@ -15,7 +15,7 @@ from nodes.chat.principals import KINDS as OF_CHAT
 from nodes.config.cluster import ClusterConfig
 from nodes.keys import principals
 from nodes.keys.allow_list import AllowList
-from nodes.keys.cluster_keys import allow_key, make_keys, revoke_keys, rotate_keys
+from nodes.keys.key_management import allow_key, make_keys, revoke_keys, rotate_keys
 from nodes.keys.principals import Kinds, Principal
 from nodes.keys.public_keys import (
     FINGERPRINT_CHARS,
@@ -27,7 +27,7 @@ from nodes.keys.public_keys import (
 )
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import principal
-from ops.cluster.applications import kinds_of
+from ops.cluster.application_lookup import kinds_of
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, in_order, output_option, print_rows

@@ -18,7 +18,7 @@ from nodes.config.file import render
 from nodes.process.memory_file import memory_file
 from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_signals
 from nodes.rooms.clients.interrupts import undisturbed as undisturbed
-from ops.cluster.applications import import_processes, processes_of
+from ops.cluster.application_lookup import import_processes, processes_of
 from ops.cluster.directory import is_on_trial, log_directory, run_directory, write_processes, write_whole
 from ops.cluster.status_polling import fetch_status, label, not_ours, observe, process_names, unreadiness
 from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
@@ -74,7 +74,7 @@ def running_cluster(
         commands = {name: _command(config, name, directory, surroundings(name)) for name in process_names(config)}
         absent = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and is_on_trial(config):
-            from ops.cluster.engine import SERVE, fill_stream, why_silent
+            from ops.cluster.jetstream_setup import SERVE, fill_stream, why_silent
 
             supervisor.start_beside(SERVE, _command(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_silent(config), READY_WITHIN_S)
@@ -186,7 +186,7 @@ def _start(
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
-    from nodes.keys.cluster_keys import not_let_in
+    from nodes.keys.key_management import not_let_in
 
     revoked = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
     if revoked:

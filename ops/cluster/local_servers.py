@@ -6,7 +6,7 @@ import socket
 from urllib.parse import urlsplit
 
 from es.log.lmdb_log import LmdbLog
-from es.replication.record_names import REGISTER
+from es.replication.metadata_keys import REGISTER
 from nodes.config.cluster import ServerConfig
 
 

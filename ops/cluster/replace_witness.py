@@ -8,12 +8,12 @@ from pathlib import Path
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.cluster_keys import allow_key, make_keys, revoke_keys
+from nodes.keys.key_management import allow_key, make_keys, revoke_keys
 from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import PublicKeys
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms import principals
-from ops.cluster.applications import kinds_of
+from ops.cluster.application_lookup import kinds_of
 from ops.cluster.directory import config_path, next_config
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option

@@ -13,7 +13,7 @@ import click
 from es.log.directory_lock import holder_of
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from ops.cluster.state_digests import agreement, digest_lines
+from ops.cluster.digest_status import agreement, digest_lines
 from ops.cluster.status_polling import label, observe, processes_in, strangers, unreadiness
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option, where_of

@@ -137,7 +137,7 @@ def up(
         for name in cluster.absent:
             _report_exit(cluster, name, directory, restart=restart)
         if chat:
-            from ops.chat.companion_cluster import found_chat, start_chat
+            from ops.chat.launcher import found_chat, start_chat
 
             start_chat(cluster, directory, restart=restart)
         if observe:

@@ -31,7 +31,7 @@ from ops.log.reader import (
     server_of,
     standalone_log,
 )
-from ops.log.receipts import RECEIPT, LoggedOutcomes, SavedResults, read_results, receipts_beyond
+from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, read_results, receipts_beyond
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration

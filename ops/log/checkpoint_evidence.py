@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from es.log.checkpoint import SignedCheckpoint, is_signed_by
+from es.log.signed_checkpoint import SignedCheckpoint, is_signed_by
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import PublicKeys, allowed_directory, load_public
-from nodes.replication.checkpoints.files import (
+from nodes.replication.signed_checkpoints.files import (
     HEADS_BYTES_MAX,
     HEADS_DIRECTORY,
     HISTORY_BYTES_MAX,

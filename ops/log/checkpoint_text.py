@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from es.errors import RemoteProtocolError
-from es.log.checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
 from nodes.config.text_encoding import line_of, lines_in
 from ops.terminal.exit_codes import USAGE, CommandExit
 

@@ -15,7 +15,7 @@ from typing import Any, TypeAlias, TypeVar
 import click
 
 from es.codec import Batch
-from ops.log import event_lines
+from ops.log import event_summaries
 from ops.log.follow import LogTailer
 from ops.log.reader import LOG_DIRECTORY, committed, opened
 from ops.log.subprocess_reader import all_from_child
@@ -177,7 +177,7 @@ def _events(
 
 
 def _print_table(events: Iterable[dict[str, Any]]) -> None:
-    print_timed_table(map(event_lines.row, events), event_lines.COLUMNS)
+    print_timed_table(map(event_summaries.row, events), event_summaries.COLUMNS)
 
 
 def _print_text(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None]], output: str) -> None:

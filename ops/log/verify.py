@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from es.log.base import EventLog, NodeIdentity
-from es.log.checkpoint import Checkpoint, SignedCheckpoint, contradiction
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, contradiction
 from es.log.snapshot import SnapshotUnusable, is_replayed
 from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.cluster.applications import projections_of
+from ops.cluster.application_lookup import projections_of
 from ops.log.backup_directory import check_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence
 from ops.log.checkpoint_text import is_forged

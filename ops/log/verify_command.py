@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from nodes.keys.public_keys import PublicKeys
-from ops.cluster.public_key_file import PUBLIC_KEY_FILE
+from ops.cluster.public_key_argument import PUBLIC_KEY_FILE
 from ops.log.backup_directory import backup_containing
 from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain

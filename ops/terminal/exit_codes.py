@@ -10,7 +10,7 @@ from typing import NoReturn
 
 import click
 
-from es.durability import DISK_REFUSES
+from es.durable_files import DISK_REFUSES
 from es.errors import EsError
 
 OK = 0

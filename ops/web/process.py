@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 import uvicorn
 
-from es.durability import naming
+from es.durable_files import naming
 from nodes.config.cluster import CHAT, HOST, ClusterConfig
 from ops.cluster.directory import is_cluster
 from ops.cluster.launcher import interrupt_on_signals
@@ -19,7 +19,7 @@ from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.web.authentication import UserSessions
 from ops.web.live_updates import LiveUpdateHub
 from ops.web.rooms.app import part
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import WebApp, build
 
@@ -80,7 +80,7 @@ def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
         return [rooms]
     from ops.chat.bootstrap import place_of
     from ops.web.chat import app as chat
-    from ops.web.chat.program_rooms import ProgramScheduleCache
+    from ops.web.chat.program_schedule import ProgramScheduleCache
     from ops.web.chat.room_announcer import RoomAnnouncer
     from ops.web.chat.send_deduplication import SendDeduplicator
     from ops.web.chat.websocket_session import SharedChatState

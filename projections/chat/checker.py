@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 
 from es.codec import Batch
 from es.replication.log_invariants import BrokenRule
-from projections.chat.registry import NAME
+from projections.chat.group_membership import NAME
 
 
 def check_registry(batches: Iterable[Batch]) -> Iterator[BrokenRule]:

@@ -16,7 +16,7 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.events import NAME as NAME
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
 from projections.rooms.state import snapshot
-from projections.rooms.state.inventory import WriteModel
+from projections.rooms.state.write_model import WriteModel
 
 HOLD_MS = 5_000
 """The default time after which an unanswered proposal expires (A9)."""

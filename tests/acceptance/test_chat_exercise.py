@@ -24,7 +24,7 @@ from nodes.chat.wire import Follow, Hold, Lock, Login, Lookup, Publish, Register
 from nodes.config.cluster import http_address
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding
-from projections.chat.registry import CreateGroup, DestroyGroup
+from projections.chat.group_membership import CreateGroup, DestroyGroup
 from tests.process.running_chat import RunningChat, party, running_chat, until
 from tests.process.running_cluster import metrics
 from tests.unit.chat.founded import founded

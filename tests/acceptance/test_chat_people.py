@@ -23,7 +23,7 @@ from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare
 from ops.cluster.status_polling import fetch_status
 from ops.lab.scratch_directory import free_base_port
-from projections.chat.registry import CreateGroup, Join, Leave
+from projections.chat.group_membership import CreateGroup, Join, Leave
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until
 from tests.process.running_cluster import aulario, environ
 from tests.unit.ops.command import REPOSITORY, json_lines

@@ -11,7 +11,7 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.config.file import render
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from ops.lab.drills.tcp_relay import TcpRelay
 from tests.process.running_cluster import RunningCluster, wait_for
 from tests.process.verdict import Journal, events_of

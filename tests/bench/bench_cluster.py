@@ -17,7 +17,7 @@ import click
 
 from nodes.config.cluster import PROFILES, SERVERS_MIN, ClusterConfig, FacultyName, one_host
 from nodes.rooms import principals
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from ops.cluster.directory import config_in_force, run_directory
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround, plainly

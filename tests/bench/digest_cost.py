@@ -23,7 +23,7 @@ import click
 
 from es.replication.digests import INTERVAL_US
 from nodes.config.cluster import DEFAULT_SECURITY
-from ops.cluster.state_digests import agreement
+from ops.cluster.digest_status import agreement
 from ops.cluster.status_polling import observe
 from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.terminal.output import JSON, TABLE, output_option, print_rows

@@ -36,7 +36,7 @@ from ops.cluster.status_polling import observe, unreadiness
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from projections.chat.registry import CreateGroup
+from projections.chat.group_membership import CreateGroup
 from tests.bench.bench_cluster import up
 
 GROUP: Final = "Avisos"

@@ -30,7 +30,7 @@ from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.cluster.status_polling import fetch_status
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from projections.chat.registry import CreateGroup
+from projections.chat.group_membership import CreateGroup
 from tests.bench.load import percentile
 
 GROUP: Final = "Avisos"

@@ -33,7 +33,7 @@ from ops.cluster.status_polling import observe, processes_in, unreadiness
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from projections.chat.registry import CreateGroup
+from projections.chat.group_membership import CreateGroup
 from tests.bench.bench_cluster import run_client, up
 from tests.bench.load import percentile
 from tests.bench.paced_load import Settings

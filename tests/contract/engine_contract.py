@@ -1,5 +1,6 @@
-"""What an engine must do for the servers whose log it holds (es.engine.replica). The tests of each engine inherit this
-suite."""
+"""What an engine must do for the servers whose log it holds (es.external_log.replica). The tests of each engine inherit
+this suite.
+"""
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence

@@ -18,9 +18,9 @@ from es.replication.clock_reading import ClockReading
 from es.replication.effects import PublishFrame, SendMessage
 from es.replication.messages import ENGINE, Fetch, Frame, Message
 from nodes.config.cluster import ClusterConfig, ConfigError, one_host
-from nodes.config.engine import JetStreamConfig
-from nodes.engine.jetstream import JetStreamLink
-from nodes.engine.stream import LogStream
+from nodes.config.jetstream import JetStreamConfig
+from nodes.jetstream.replica_link import JetStreamLink
+from nodes.jetstream.stream import LogStream
 from nodes.process.loop import Loop
 from tests.contract.chains import chain
 from tests.contract.engine_contract import CLUSTER, Engine, EngineContract, append, read, stands, what_follows

@@ -13,9 +13,9 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from nodes.config.cluster import ConfigError
-from nodes.config.engine import JetStreamConfig
-from nodes.engine.credentials import read_credentials
-from nodes.engine.stream import LogStream
+from nodes.config.jetstream import JetStreamConfig
+from nodes.jetstream.credentials import read_credentials
+from nodes.jetstream.stream import LogStream
 from tests.contract.nats_server import NatsServer
 
 SEED, OPERATOR, ACCOUNT, USER = (number << 3 for number in (18, 14, 0, 20))

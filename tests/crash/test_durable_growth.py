@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from es.durability import flush_directory, preallocate
+from es.durable_files import flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogWriteFailed
 from es.log.base import LogWrite
 from es.log.lmdb_log import DATA_FILE, FIRST_BYTES, LmdbLog
 from es.log.verify import verify
-from nodes.replication import register_file
+from nodes.replication import witness_state_file
 from ops.lab.check_results import UnsupportedHost
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
@@ -110,10 +110,10 @@ def test_a_log_that_a_killed_writer_left_unflushed_is_not_opened_on_a_flush_that
 
 def test_a_register_that_only_seemed_durable_is_refused(disk: LoopDisk, struck: Callable[[KindOfFile], None]) -> None:
     path = disk.path / "register"
-    register_file.create(path, b"first")
+    witness_state_file.create(path, b"first")
     struck(stat.S_ISDIR)
     with pytest.raises(LogWriteFailed, match="Read-only file system"):
-        register_file.save(path, b"second")
+        witness_state_file.save(path, b"second")
 
 
 def test_a_commit_writes_only_over_what_is_durable(tmp_path: Path) -> None:

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from nodes.config import schema
 from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default_faculty
-from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load
+from nodes.config.jetstream import JetStreamConfig
 
 PAGE: Final = Path(__file__).parents[2] / "docs/configuration.md"
 ROOT: Final = Path("/")

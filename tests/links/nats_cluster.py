@@ -18,12 +18,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import BOTH
-from nodes.config.engine import JetStreamConfig
-from nodes.engine.stream import LogStream
+from nodes.config.jetstream import JetStreamConfig
+from nodes.jetstream.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.directory import prepare
-from ops.cluster.engine import fill_stream, program_path
+from ops.cluster.jetstream_setup import fill_stream, program_path
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.status_polling import label, observe
 from ops.lab.check_results import CheckFailure, RunSeriesSummary

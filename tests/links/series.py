@@ -14,7 +14,7 @@ from ops.cluster.supervisor import Surround
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.drills.environments import OpenLab
 from ops.lab.drills.fault_trial import ClientCounts, FaultScenario
-from ops.lab.drills.loopback_environment import loopback_lab
+from ops.lab.drills.tcp_relay_environment import loopback_lab
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import CommandExit
 from tests.links.faults import ClockJump, Impair

@@ -14,7 +14,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from nodes.config.cluster import ClusterConfig, one_host
-from nodes.keys.cluster_keys import LOCAL, make_missing, nodes_of
+from nodes.keys.key_management import LOCAL, make_missing, nodes_of
 from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind
 from nodes.process import logs
 from nodes.replication import server, witness

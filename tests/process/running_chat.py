@@ -16,7 +16,7 @@ from nodes.config.file import render
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.directory import config_path
-from projections.chat.registry import CreateGroup, Join
+from projections.chat.group_membership import CreateGroup, Join
 from tests.process.running_cluster import WITHIN_S, RunningCluster, wait_for
 
 POLL_S = 0.01

@@ -6,7 +6,7 @@ import shutil
 import signal
 
 from ops.cluster.directory import read_processes
-from ops.cluster.engine import SERVE
+from ops.cluster.jetstream_setup import SERVE
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms import principals
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.transport import authorization
 from ops.cluster.directory import run_directory
 from tests.bench.flooding_client import GARBAGE, REQUESTS, Settings, flooding

@@ -19,7 +19,7 @@ from es.log.lmdb_log import LmdbLog
 from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ServerConfig
 from nodes.keys import principals
-from nodes.keys.cluster_keys import LOCAL
+from nodes.keys.key_management import LOCAL
 from nodes.keys.principals import Principal
 from nodes.process.parent_death import die_with_parent
 from nodes.transport import sockets

@@ -9,7 +9,7 @@ from typing import Any
 
 import zmq
 
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal as principal_of
 from tests.process.running_cluster import RunningCluster
 

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from es.codec import Batch, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
-from es.log import checkpoint
+from es.log import signed_checkpoint
 from es.replication.messages import Message, Register, pack, unpack, unpack_register
 from nodes.replication import heartbeat_format as wire_beats
 from nodes.rooms import wire
@@ -143,8 +143,8 @@ def _batch_fault(_frame: bytes, batch: Batch) -> str | None:
     return None if again.data == batch.data else "a batch does not come back as it was"
 
 
-def _checkpoint_fault(frame: bytes, signed: checkpoint.SignedCheckpoint) -> str | None:
-    if checkpoint.encode(signed) != frame:
+def _checkpoint_fault(frame: bytes, signed: signed_checkpoint.SignedCheckpoint) -> str | None:
+    if signed_checkpoint.encode(signed) != frame:
         return "a checkpoint does not come back as it was"
     return field_broken(tuple(signed.checkpoint))
 
@@ -158,6 +158,6 @@ DECODERS: Final = (
     Decoder("unpack", unpack, _message_fault, (RemoteProtocolError,)),
     Decoder("unpack_register", unpack_register, _register_fault, (RemoteProtocolError,)),
     Decoder("decode_batch", decode_batch, _batch_fault, (RemoteProtocolError,)),
-    Decoder("checkpoint.decode", checkpoint.decode, _checkpoint_fault, (RemoteProtocolError,)),
+    Decoder("checkpoint.decode", signed_checkpoint.decode, _checkpoint_fault, (RemoteProtocolError,)),
 )
 """All of them; each is given every frame, also those for another one."""

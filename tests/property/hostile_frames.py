@@ -19,7 +19,7 @@ import msgpack
 from hypothesis import strategies as st
 
 from es.codec import HASH_BYTES, LogEntry, encode_batch
-from es.log.checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
+from es.log.signed_checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
 from es.replication.messages import Member, Message, Register, members, pack
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from es.machine import Machine
-from projections.chat.registry import (
+from projections.chat.group_membership import (
     BeginEpoch,
     CreateGroup,
     CreateUser,

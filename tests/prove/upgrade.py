@@ -21,10 +21,10 @@ from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
+from ops.cluster.digest_status import agreement
 from ops.cluster.directory import config_in_force, log_directory
 from ops.cluster.launcher import process_command
 from ops.cluster.prometheus.command import is_ready, observed_url
-from ops.cluster.state_digests import agreement
 from ops.cluster.status_polling import label, observe, process_names, unreadiness
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost

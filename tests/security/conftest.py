@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from nodes.keys.public_keys import remove_allowed
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal
 from ops.cluster.directory import log_directory, prepare
 from tests.process.fixtures import clients, journal, term

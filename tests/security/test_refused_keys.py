@@ -11,7 +11,7 @@ import pytest
 
 from nodes.keys.secret_keys import secret_path
 from nodes.replication.datadir import initialise
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal, principal
 from ops.cluster.directory import config_in_force, prepare
 from ops.lab.scratch_directory import free_base_port

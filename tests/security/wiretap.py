@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
@@ -19,8 +19,8 @@ from ops.cluster.directory import prepare
 from ops.cluster.launcher import running_cluster
 from ops.cluster.status_polling import observe
 from ops.lab.drills.environments import Link
-from ops.lab.drills.loopback_environment import TcpRelayEnvironment
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
+from ops.lab.drills.tcp_relay_environment import TcpRelayEnvironment
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import wait_for
 from tests.security.steady import result_of
@@ -52,7 +52,7 @@ class Wiretap:
         self.changed = threading.Event()
 
     def __call__(self, link: Link, way: Direction, said: bytes) -> bytes:
-        """See ops.lab.drills.loopback_environment.LinkTap."""
+        """See ops.lab.drills.tcp_relay_environment.LinkTap."""
         with self._lock:
             self._heard[link, way] += said[: self._bytes_left]
             self._bytes_left -= min(len(said), self._bytes_left)

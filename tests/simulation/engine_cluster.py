@@ -11,7 +11,7 @@ from collections import deque
 from typing import Any
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder, decode_batch
-from es.engine.replica import ExternalLogReplica
+from es.external_log.replica import ExternalLogReplica
 from es.replication import events
 from es.replication.effects import WITNESS, Halt, PublishFrame, RoleChanged, SendAnswers, SendMessage
 from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated
@@ -32,14 +32,14 @@ READ_BATCHES_MAX = 5
 
 
 def first_batch() -> Batch:
-    """What a new log begins with (ops.cluster.engine)."""
+    """What a new log begins with (ops.cluster.jetstream_setup)."""
     batch = BatchBuilder(1, 1, GENESIS_HASH, START_US)
     batch.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a", ENGINE.node), "start", 0, 0)))
     return batch.seal()
 
 
 class SimulatedEngine:
-    """What all servers reach. See es.engine.replica for what it is asked."""
+    """What all servers reach. See es.external_log.replica for what it is asked."""
 
     def __init__(self) -> None:
         self.log: list[Batch] = []

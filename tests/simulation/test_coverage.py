@@ -7,7 +7,7 @@ from collections import Counter
 from itertools import pairwise
 
 from es.replication.role_transitions import TRANSITIONS, Role
-from es.testing.coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
+from es.testing.fault_coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
 from es.testing.fault_injector import AFTERMATH_US
 from es.testing.scripted_scenario import play
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule

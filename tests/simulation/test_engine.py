@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from es.engine.backup import ExternalLogBackup
-from es.engine.primary import ExternalLogPrimary
-from es.engine.replica import EMPTY, ExternalLogReplica
+from es.external_log.backup import ExternalLogBackup
+from es.external_log.primary import ExternalLogPrimary
+from es.external_log.replica import EMPTY, ExternalLogReplica
 from es.replication.primary import PrimaryRole
 from es.testing.checker import InvariantViolation
 from tests.simulation.engine_cluster import WITHIN_US, begun, run, run_forgetful

@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from ops.cli import cli
-from ops.lab.sim import mutant_search, revision
+from ops.lab.sim import code_version, mutant_search
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import LOADS, SEEDS_PER_TASK, SeededSchedule
 from tests.simulation.known_schedules import FOUND_AT
@@ -163,12 +163,12 @@ def test_the_code_is_named_by_its_commit_or_its_version(tmp_path: Path, monkeypa
     def git(*arguments: str) -> None:
         subprocess.run(["git", "-c", "user.name=n", "-c", "user.email=e", *arguments], cwd=tmp_path, check=True)
 
-    monkeypatch.setattr(revision, "CHECKOUT", tmp_path)
-    monkeypatch.setattr(revision, "version", lambda name: f"{name} 9.9")
-    assert revision.revision() == "aulario 9.9"
+    monkeypatch.setattr(code_version, "CHECKOUT", tmp_path)
+    monkeypatch.setattr(code_version, "version", lambda name: f"{name} 9.9")
+    assert code_version.revision() == "aulario 9.9"
     git("init", "-q")
     git("commit", "-q", "--allow-empty", "-m", "first")
-    clean = revision.revision()
+    clean = code_version.revision()
     assert len(clean) == 12 and int(clean, 16) >= 0
     (tmp_path / "new").write_text("text")
-    assert revision.revision() == f"{clean}+changes"
+    assert code_version.revision() == f"{clean}+changes"

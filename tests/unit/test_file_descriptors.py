@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from es import durability, file_descriptors
+from es import durable_files, file_descriptors
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
-from nodes.replication import register_file
-from nodes.replication.checkpoints import files
+from nodes.replication import witness_state_file
+from nodes.replication.signed_checkpoints import files
 from nodes.rooms.faculty import program_registry
 
 
@@ -36,15 +36,15 @@ def none_left() -> Iterator[int]:
 
 
 def test_the_register_is_saved(tmp_path: Path, none_left: int) -> None:
-    register_file.save(tmp_path / "register", b"record")
+    witness_state_file.save(tmp_path / "register", b"record")
     assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] == none_left, "what was lent is given back"
     with pytest.raises(OSError, match="Too many open files"):
-        register_file.load(tmp_path / "register")
+        witness_state_file.load(tmp_path / "register")
 
 
 def test_a_log_grows(tmp_path: Path, none_left: int) -> None:
     os.mknod(tmp_path / "log")
-    durability.preallocate(tmp_path / "log", 100)
+    durable_files.preallocate(tmp_path / "log", 100)
     assert (tmp_path / "log").stat().st_size == 100
 
 

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from es.replication.timing import ORDERS, IntervalConstraint
-from nodes.config.engine import JetStreamConfig
+from nodes.config.jetstream import JetStreamConfig
 from nodes.config.web import WebConfig
 
 MILLISECONDS_MAX = 3_600_000

@@ -17,7 +17,7 @@ import zmq
 from nodes.keys.allow_list_watcher import CHECK_US
 from nodes.process.loop import drain
 from nodes.rooms.wire.schema import Res
-from nodes.transport import tcp
+from nodes.transport import tcp_inspection
 from nodes.transport.sockets import Socket, event_of
 from projections.rooms.commands import UNAVAILABLE
 
@@ -108,4 +108,4 @@ class AuthMonitor:
             self._own_fd = None
 
     def _was_welcomed(self) -> bool:
-        return self._own_fd is not None and (tcp.received_bytes(self._own_fd) or 0) >= WELCOMED_BYTES
+        return self._own_fd is not None and (tcp_inspection.received_bytes(self._own_fd) or 0) >= WELCOMED_BYTES

@@ -24,7 +24,7 @@ from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.result_journal import ResultJournal
-from nodes.rooms.cluster_keys import ensure_keys
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of

@@ -44,9 +44,9 @@ from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.rebind import reopen
-from nodes.transport.reconnect import Reconnector
+from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
+from nodes.transport.reopen_on_key_change import reopen
 from nodes.transport.sockets import Context, Socket
 from projections.rooms.commands import Answer, Reserve
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from es.durability import flush_directory, naming
+from es.durable_files import flush_directory, naming
 from es.errors import EsError
 from es.file_descriptors import open_file
 from nodes.config.cluster import Programs

@@ -32,8 +32,8 @@ from ops.lab.drills.fault_trial import (
     under_load,
 )
 from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
-from ops.lab.drills.loopback_environment import loopback_lab
 from ops.lab.drills.rolling_restart import rolling_restart
+from ops.lab.drills.tcp_relay_environment import loopback_lab
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table

@@ -8,7 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
-from es.durability import naming
+from es.durable_files import naming
 from ops.cluster.directory import write_whole
 from ops.lab.report import tables
 from ops.lab.report.html_page import page

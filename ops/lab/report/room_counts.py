@@ -9,7 +9,7 @@ from typing import Any, Final
 from es.machine import Event
 from ops.log.reader import committed, opened
 from projections.rooms.machine import NAME
-from projections.rooms.state.inventory import WriteModel
+from projections.rooms.state.write_model import WriteModel
 
 TERMS_SHOWN: Final = 8
 

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from es.durability import naming
+from es.durable_files import naming
 from ops.cluster.directory import write_whole
 from projections.rooms.history.latency import FinalReply
 

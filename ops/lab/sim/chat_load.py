@@ -14,7 +14,7 @@ from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedCluster
 from es.testing.retrying_clients import RetryingClient, RetryingClients
 from projections.chat.checker import check_registry
-from projections.chat.registry import (
+from projections.chat.group_membership import (
     NAME,
     BeginEpoch,
     CreateGroup,

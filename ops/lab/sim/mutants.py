@@ -12,7 +12,7 @@ from es.replication.log_clock import LogClock
 from es.replication.primary import PrimaryRole
 from es.testing import mutants as kernel
 from es.testing.mutants import Mutant
-from es.testing.mutants.chain import CHAIN_MUTANTS
+from es.testing.mutants.log_matching import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
@@ -21,11 +21,11 @@ from projections.rooms.decisions import corrections, reserve
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.transaction_ids import act_key, request_id_of
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.state import inventory
+from projections.rooms.state import write_model
 from projections.rooms.state.holds import Holds
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome, pack_act
 from projections.rooms.state.term import RoomSet, Term, Timetable
+from projections.rooms.state.write_model import WriteModel
 
 _decide = RoomsMachine.decide
 
@@ -111,10 +111,10 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     ),
     "mobile lab counted twice": Mutant(
         "A14", "a classroom lent as a lab stays free as a classroom",
-        ((inventory, "rooms_of", _rooms_without_mobile),),
+        ((write_model, "rooms_of", _rooms_without_mobile),),
     ),
     "part of a joined room granted": Mutant(
-        "A14", "allocating a joined room takes only one of its parts", ((inventory, "rooms_of", _first_parts_of),)
+        "A14", "allocating a joined room takes only one of its parts", ((write_model, "rooms_of", _first_parts_of),)
     ),
     "taken room closed": Mutant(
         "A14", "a correction closes or assigns an occupied room", ((corrections, "_check_free", _check_nothing),)

@@ -10,8 +10,8 @@ import click
 from es.testing.directed_schedules import DIRECTED
 from ops.lab import check_results
 from ops.lab.check_results import RunSeriesSummary
+from ops.lab.sim.code_version import revision
 from ops.lab.sim.mutant_search import MutantResult
-from ops.lab.sim.revision import revision
 from ops.lab.sim.shrink import ShrinkResult
 from ops.lab.sim.suite import LOADS, ScheduleFailure, SuiteTotals
 from ops.terminal.output import JSON, print_table

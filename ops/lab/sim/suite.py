@@ -10,21 +10,21 @@ from es.machine import Machine
 from es.testing import random_schedule
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import Workload
-from es.testing.coverage import NOT_COVERED, FaultCoverage
 from es.testing.directed_schedules import DIRECTED
 from es.testing.example_ledger import Ledger
+from es.testing.fault_coverage import NOT_COVERED, FaultCoverage
 from es.testing.fault_profile import FaultProfile
 from es.testing.ledger_workload import LedgerLoad
 from es.testing.mutants import applied
 from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
-from ops.lab.sim.faculties_load import EndToEndLoad
+from ops.lab.sim.end_to_end_load import EndToEndLoad
 from ops.lab.sim.mutants import MUTANTS
+from ops.lab.sim.operator_changes_load import OperatorChangesLoad
 from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
 from ops.lab.sim.small_rooms_config import machine, machine_with_joined_rooms
-from ops.lab.sim.terms_load import OperatorChangesLoad
-from projections.chat.registry import GroupRegistry
+from projections.chat.group_membership import GroupRegistry
 
 LEDGER = "ledger"
 ROOMS = "rooms"

@@ -22,7 +22,7 @@ from ops.web.chat import landing_page
 from ops.web.chat.authentication import SESSION_S, ChatUserSessions
 from ops.web.chat.landing_page import page_path
 from ops.web.chat.message_history import MessageHistoryReader
-from ops.web.chat.open_pages import OpenPageLimiter
+from ops.web.chat.open_page_limit import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import form_of
 from ops.web.server import NavigationEntry, WebApp, page, texts_in

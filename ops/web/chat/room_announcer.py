@@ -25,11 +25,11 @@ from ops.cluster.directory import write_whole
 from ops.text.requests import reason_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
-from ops.web.chat.program_rooms import rooms_named
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.chat.program_schedule import rooms_named
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.sign_in_codes import web_directory
-from projections.chat.registry import UNKNOWN_GROUP, CreateGroup
+from projections.chat.group_membership import UNKNOWN_GROUP, CreateGroup
 from projections.rooms.queries.event_log import LogEvent
 
 TOLD: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")

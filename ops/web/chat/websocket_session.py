@@ -27,7 +27,7 @@ from ops.chat.bootstrap import ANNOUNCER, NOTICES, ChatLocation
 from ops.chat.censor_notes import notes_of, take_note
 from ops.text.translations import Translations, clock, moment
 from ops.web.chat.message_history import MessageHistoryReader
-from ops.web.chat.program_rooms import ProgramSchedule, ProgramScheduleCache
+from ops.web.chat.program_schedule import ProgramSchedule, ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
 

@@ -12,18 +12,18 @@ from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.cluster_status import ClusterStatusCache
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.pages import (
     corrections,
-    edit_hours,
+    edit_meeting_times,
     imports,
     log,
     new_request,
     release,
     requests,
     rooms,
-    system,
+    system_status,
     terms,
     utilization,
     week,
@@ -55,12 +55,12 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *requests.routes(follower, plans),
             *new_request.routes(config, follower, plans, acts),
             *imports.routes(config, directory, follower, plans, uploads),
-            *edit_hours.routes(config, follower, uploads),
+            *edit_meeting_times.routes(config, follower, uploads),
             *corrections.routes(follower, plans, acts),
             *release.routes(follower, acts),
             *terms.routes(follower, plans, acts, {faculty.id: faculty.name for faculty in config.faculties}),
             *log.routes(follower, plans, proofs),
-            *system.routes(follower, ClusterStatusCache(config)),
+            *system_status.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
             NavigationEntry("/aulas", "rooms.title"),

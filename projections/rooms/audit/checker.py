@@ -15,15 +15,15 @@ from es.codec import Batch, LogEntry
 from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
-from projections.rooms.audit.observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
-from projections.rooms.audit.observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
-from projections.rooms.audit.observations import ObservedAllocation as ObservedAllocation
-from projections.rooms.audit.observations import ObservedResult as ObservedResult
-from projections.rooms.audit.observations import ObservedTermChange as ObservedTermChange
-from projections.rooms.audit.observations import ObservedTermClose as ObservedTermClose
-from projections.rooms.audit.observations import Seen as Seen
-from projections.rooms.audit.observations import Transaction as Transaction
-from projections.rooms.audit.observations import sentence_of as sentence_of
+from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
+from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
+from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
+from projections.rooms.audit.client_observations import ObservedResult as ObservedResult
+from projections.rooms.audit.client_observations import ObservedTermChange as ObservedTermChange
+from projections.rooms.audit.client_observations import ObservedTermClose as ObservedTermClose
+from projections.rooms.audit.client_observations import Seen as Seen
+from projections.rooms.audit.client_observations import Transaction as Transaction
+from projections.rooms.audit.client_observations import sentence_of as sentence_of
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME

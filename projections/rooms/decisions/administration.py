@@ -12,8 +12,8 @@ from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.state import outcomes
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.term import ClosedTermTotals
+from projections.rooms.state.write_model import WriteModel
 
 
 def release(state: WriteModel, command: Release) -> Decision:

@@ -23,9 +23,9 @@ from projections.rooms.domain.transaction_ids import request_id_of, transaction_
 from projections.rooms.events import event_of
 from projections.rooms.policies.best_fit import available, best_fit
 from projections.rooms.state import outcomes
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
+from projections.rooms.state.write_model import WriteModel
 
 
 class _ResolvedChange(NamedTuple):

@@ -19,8 +19,8 @@ from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
-from projections.rooms.state.inventory import CurrentAllocation, WriteModel
 from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import CurrentAllocation, WriteModel
 
 SAMPLES_REPLACED: Final = "the sample rooms were replaced"
 """The release reason logged for allocations of sample rooms."""

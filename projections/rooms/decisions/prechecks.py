@@ -18,8 +18,8 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import fit_of
 from projections.rooms.policies.best_fit import index_of, suited
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
 
 
 def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | None:

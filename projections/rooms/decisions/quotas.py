@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve
 from projections.rooms.domain.limits import CATALOGS_MAX, Quotas
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.quota_usage import UsageCounters
 from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
 
 
 class QuotaRefusal(NamedTuple):

@@ -35,9 +35,9 @@ from projections.rooms.policies.base import Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
 
 _Compared: TypeAlias = tuple[int, str, int, int, bool, tuple[object, ...]]
 _COMPARED: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")

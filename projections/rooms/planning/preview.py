@@ -21,9 +21,9 @@ from projections.rooms.domain.transaction_ids import request_id_of, transaction_
 from projections.rooms.events import faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.policies.best_fit import index_of
-from projections.rooms.state.inventory import WriteModel
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
+from projections.rooms.state.write_model import WriteModel
 
 Group: TypeAlias = tuple[int, int | None, str]
 """A section, identified by faculty id, program id and section name."""

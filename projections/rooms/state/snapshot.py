@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.events import Reserved
-from projections.rooms.state.inventory import WriteModel, rooms_of
 from projections.rooms.state.term import ClosedTermTotals, Term
+from projections.rooms.state.write_model import WriteModel, rooms_of
 
 LAYOUT: Final = 1
 """The version of the snapshot format (`es.machine.Machine.layout`)."""

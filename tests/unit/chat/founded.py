@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from projections.chat.events import GroupCreated, Record, UserCreated, event_of
-from projections.chat.registry import NAME
+from projections.chat.group_membership import NAME
 
 
 def batch_of(records: Sequence[Record], first_seq: int = 1, prev_hash: bytes = GENESIS_HASH) -> Batch:

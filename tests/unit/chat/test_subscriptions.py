@@ -16,7 +16,7 @@ from nodes.chat.wire import Publish
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, parse
 from projections.chat.events import GroupCreated, GroupDestroyed, Joined, Left, UserDestroyed
-from projections.chat.registry import GroupRegistry
+from projections.chat.group_membership import GroupRegistry
 from tests.unit.chat.founded import batch_of, founded
 
 ANA, LUIS, EVA = Principal("user", "ana"), Principal("user", "luis"), Principal("censor", "eva")

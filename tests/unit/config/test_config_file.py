@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from es.name_validation import composed, is_name
 from es.replication.timing import ORDERS
 from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
-from nodes.config.engine import JetStreamConfig
 from nodes.config.file import load, render
+from nodes.config.jetstream import JetStreamConfig
 
 
 def read(

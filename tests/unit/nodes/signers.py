@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from es.log.checkpoint import Checkpoint, SignedCheckpoint, sign
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, sign
 from nodes.keys import principals
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret

@@ -26,7 +26,7 @@ _forks = get_context("forkserver")
 _modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
 _of_room = (
     "ops.rooms.corrections",
-    "ops.rooms.room_check",
+    "ops.rooms.room_file_check",
     "ops.rooms.room_list",
     "ops.rooms.room_use",
     "ops.rooms.room_week",

@@ -11,7 +11,7 @@ from typing import Any
 import click
 import pytest
 
-from es.log.checkpoint import Checkpoint, SignedCheckpoint
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load
 from nodes.keys.public_keys import load_public, new_keys
@@ -19,7 +19,7 @@ from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
 from ops.log.checkpoint_text import read_saved, to_plain
-from ops.log.receipts import read_results
+from ops.log.saved_results import read_results
 from ops.terminal.exit_codes import CommandExit
 
 ENCODINGS = {

@@ -13,8 +13,8 @@ from es.codec import decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
 from es.log.base import NodeIdentity
-from es.log.checkpoint import decode as decode_checkpoint
 from es.log.memory import MemoryLog
+from es.log.signed_checkpoint import decode as decode_checkpoint
 from es.replication import messages
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode

@@ -25,7 +25,7 @@ from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.listener import PEER_GONE, Listener, PeerSession, ReceivedMessage
 from nodes.transport.sockets import Socket
-from nodes.transport.tcp import UNKNOWN_ADDRESS, address_of
+from nodes.transport.tcp_inspection import UNKNOWN_ADDRESS, address_of
 
 SERVER = principals.server("a")
 FACULTY = principals.faculty(3)

@@ -14,13 +14,18 @@ from threading import Thread
 import pytest
 import zmq
 
-from nodes.transport import authorization, inbound_limits, rejection_log, sockets
+from nodes.transport import authorization, rejection_log, sockets, unread_data_limit
 from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
-from nodes.transport.inbound_limits import SUBSCRIBER_BYTES_MAX, DroppedConnection, UnreadDataLimiter, unread_bytes_max
 from nodes.transport.listener import PARTS_SKIPPED_MAX, Listener
 from nodes.transport.sockets import MESSAGE_BYTES_MAX
-from nodes.transport.tcp import received_bytes
+from nodes.transport.tcp_inspection import received_bytes
+from nodes.transport.unread_data_limit import (
+    SUBSCRIBER_BYTES_MAX,
+    DroppedConnection,
+    UnreadDataLimiter,
+    unread_bytes_max,
+)
 from tests.unit.transport.test_listener import FACULTY, NAMES, OTHER, SERVER, House
 from tests.unit.transport.zmtp import MORE, connect, frame
 
@@ -230,7 +235,8 @@ def test_a_subscriber_that_sends_heartbeats_stays(make: Make, security: bool) ->
 
 
 def test_a_client_that_sends_nothing_but_heartbeats_stays(make: Make, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(inbound_limits, "unread_bytes_max", lambda _: SUBSCRIBER_BYTES_MAX)  # a day's would take a day
+    # a day's would take a day
+    monkeypatch.setattr(unread_data_limit, "unread_bytes_max", lambda _: SUBSCRIBER_BYTES_MAX)
     house = make(security=False)
     dealer = house.stranger()
     dealer.set(zmq.HEARTBEAT_IVL, 1)

@@ -7,7 +7,7 @@ const [title, days] = panel.querySelectorAll("h2, div");
 const small = matchMedia("(max-height: 540px)"); // such as a phone whose keyboard is open
 let term = "";
 
-/** Show a schedule built by ops/web/chat/program_rooms.py, or hide the panel if there is none. */
+/** Show a schedule built by ops/web/chat/program_schedule.py, or hide the panel if there is none. */
 export function showRooms(rooms) {
   panel.hidden = !rooms;
   if (!rooms) return days.replaceChildren();

@@ -17,7 +17,7 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.rooms.services.submit import ask_faculty
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, Proposal, Reserve
 from projections.rooms.domain.limits import CHANGES_MAX

@@ -23,8 +23,8 @@ from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN, SWAP, CommandSender, operator_of
 from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.messages import refused_at
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.localization import refused_at
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, drawn
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in

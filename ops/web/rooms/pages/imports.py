@@ -42,9 +42,9 @@ from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.imports import ImportJob, own_faculties, trials_of
 from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views import messages
-from ops.web.rooms.views.messages import held, refused, sheets_in, told, why_halted
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views import localization
+from ops.web.rooms.views.localization import held, refused, sheets_in, told, why_halted
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -103,7 +103,7 @@ def section_row(
     elif result is not None and result.status == DENIED:
         why = say("sections.nothing", count=fit.seats)
     elif result is not None:
-        why = messages.in_words(result.reason, say)
+        why = localization.in_words(result.reason, say)
     return SectionRow(
         wish.line, wish.program, fit.group, fit.seats or "", typed, unbroken(hours_in_words(fit.times, say)), gets, why,
         instead, is_known, request,
@@ -331,7 +331,9 @@ def _rows(
         if result is not None and result.status == ACCEPTED:
             gets = shortened(story.rooms if story else rooms_now(result), TO)
         elif result is not None:
-            why = messages.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
+            why = (
+                localization.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
+            )
         number = story.number if story else None
         rows.append(
             ImportRow(wish, faculties[wish.faculty_id], asked, trial and trial.had, gets, why, is_known, number)

@@ -17,10 +17,10 @@ from ops.terminal.output import XLSX
 from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
-from ops.web.rooms.views.messages import KINDS, what, who
+from ops.web.rooms.views.localization import KINDS, what, who
 from ops.web.rooms.views.room_map import MapBuilding, RoomMapBuilder, drawn
 from ops.web.server import page, texts_in
 from projections.rooms.queries.event_log import LogEvent

@@ -24,9 +24,9 @@ from ops.text.times import hours_in_words
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import requests
-from ops.web.rooms.views.messages import in_words
+from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, summary
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in

@@ -21,9 +21,9 @@ from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, speaker_for
 from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH
-from ops.web.rooms.views.messages import refused_at
+from ops.web.rooms.views.localization import refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import RELEASED, Answer, Change

@@ -20,7 +20,7 @@ from ops.text.room_ranges import TO, shortened
 from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of

@@ -16,7 +16,7 @@ from ops.text.requests import in_words
 from ops.text.times import duration_in_words, hours_in_words, unbroken
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import corrections_of, operator_of
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.room_map import (
     MapBuilding,

@@ -24,8 +24,8 @@ from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, operator_of
 from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.live.follower import LogFollower
-from ops.web.rooms.views.messages import held, refused, refused_at, sheets_in, told
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.localization import held, refused, refused_at, sheets_in, told
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of

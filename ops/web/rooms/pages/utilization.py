@@ -14,7 +14,7 @@ from starlette.routing import BaseRoute, Route
 
 from ops.rooms.services.exports import BUILDING, FACULTY, ROOM, figures
 from ops.text.translations import Translations
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMapBuilder, address_of, asked_plan
 from ops.web.rooms.views.time_input import TimeInput, hours_typed

@@ -23,7 +23,7 @@ from ops.text.room_ranges import TO, shortened
 from ops.text.times import duration_in_words
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, attached, file_of
 from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, asked_plan
 from ops.web.rooms.views.week_grid import GridColumn, blocks_of, hours_drawn, lasting

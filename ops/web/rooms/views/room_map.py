@@ -20,7 +20,7 @@ from ops.text.requests import rooms_in_words
 from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.live_updates import LiveUpdateHub
-from ops.web.rooms.live.follower import HistoryUpdate, LogFollower
+from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room

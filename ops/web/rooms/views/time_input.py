@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.translations import Translations
-from ops.web.rooms.views.messages import told
+from ops.web.rooms.views.localization import told
 from projections.rooms.domain.meeting_times import Hours
 
 

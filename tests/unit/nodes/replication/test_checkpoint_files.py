@@ -8,8 +8,8 @@ from threading import Event
 
 import pytest
 
-from nodes.replication.checkpoints import files as checkpoint_files
-from nodes.replication.checkpoints.files import (
+from nodes.replication.signed_checkpoints import files as checkpoint_files
+from nodes.replication.signed_checkpoints.files import (
     HEADS_BYTES_MAX,
     CheckpointFileContents,
     append,
@@ -20,7 +20,7 @@ from nodes.replication.checkpoints.files import (
     record,
     replace,
 )
-from nodes.replication.checkpoints.writer import APPENDED_MAX, CheckpointWriter
+from nodes.replication.signed_checkpoints.writer import APPENDED_MAX, CheckpointWriter
 from tests.unit.nodes.signers import give_keys, signed
 from tests.waiting import WITHIN_S
 

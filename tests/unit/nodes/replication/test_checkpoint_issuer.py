@@ -11,21 +11,21 @@ from es.codec import Batch
 from es.errors import LogContradicted
 from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
-from es.log.checkpoint import SignedCheckpoint, checkpoint_at, decode, encode, sign
 from es.log.memory import MemoryLog
+from es.log.signed_checkpoint import SignedCheckpoint, checkpoint_at, decode, encode, sign
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, SendMessage
 from es.replication.messages import Checkpointed, Heartbeat, Member
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals
-from nodes.keys.cluster_keys import revoke_keys
+from nodes.keys.key_management import revoke_keys
 from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
-from nodes.replication.checkpoints import files as checkpoint_files
-from nodes.replication.checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path, read
-from nodes.replication.checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, CheckpointIssuer
-from nodes.replication.checkpoints.peer_store import FLOOD, IMPLAUSIBLE, UNSIGNED
-from nodes.replication.checkpoints.witness import WitnessCheckpoints
+from nodes.replication.signed_checkpoints import files as checkpoint_files
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path, read
+from nodes.replication.signed_checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, CheckpointIssuer
+from nodes.replication.signed_checkpoints.peer_store import FLOOD, IMPLAUSIBLE, UNSIGNED
+from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from tests.contract.chains import chain
 from tests.unit.nodes.signers import give_keys
 

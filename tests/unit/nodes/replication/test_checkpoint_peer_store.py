@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from es.log.checkpoint import Checkpoint, SignedCheckpoint, encode
-from nodes.keys.cluster_keys import revoke_keys, rotate_keys
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, encode
+from nodes.keys.key_management import revoke_keys, rotate_keys
 from nodes.keys.principals import server
 from nodes.keys.public_keys import save_allowed
 from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
-from nodes.replication.checkpoints.files import head_path, replace
-from nodes.replication.checkpoints.peer_store import (
+from nodes.replication.signed_checkpoints.files import head_path, replace
+from nodes.replication.signed_checkpoints.peer_store import (
     ANOTHER_CLUSTER,
     CHECKS_MAX,
     CHECKS_US,

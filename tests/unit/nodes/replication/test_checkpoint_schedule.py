@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from es.log.base import EMPTY, LogHead
-from nodes.replication.checkpoints.schedule import (
+from nodes.replication.signed_checkpoints.schedule import (
     DELAY_US,
     INTERVAL_US,
     SPACING_EVENTS,

@@ -14,7 +14,7 @@ from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import Member, Register, unpack_register
 from nodes.config.cluster import ClusterConfig, one_host
-from nodes.replication import register_file
+from nodes.replication import witness_state_file
 from nodes.replication.datadir import (
     RegisterMissing,
     RegistersDiffer,
@@ -63,7 +63,7 @@ class Stopped:
         return data.rename(data.with_name(f"lost-{server}"))
 
     def stored(self) -> Register | None:
-        record = register_file.load(self.path)
+        record = witness_state_file.load(self.path)
         return None if record is None else unpack_register(record)
 
 
@@ -74,7 +74,7 @@ def stopped(tmp_path: Path) -> Stopped:
     found = Stopped(config, *(member_of(config, name) for name in "ab"))
     found.learn("a", found.shrunk)
     found.learn("b", found.grown)
-    register_file.save(found.path, found.shrunk.pack())
+    witness_state_file.save(found.path, found.shrunk.pack())
     return found
 
 
@@ -87,7 +87,7 @@ def member_of(config: ClusterConfig, server: str) -> Member:
 def test_the_newest_register_stays(stopped: Stopped) -> None:
     assert rebuild_witness(stopped.config) == (False, ())
     newer = stopped.shrunk._replace(epoch=9)
-    register_file.save(stopped.path, newer.pack())
+    witness_state_file.save(stopped.path, newer.pack())
     assert rebuild_witness(stopped.config) == (False, ())
     assert stopped.stored() == newer, "its last change may not have reached anybody"
 
@@ -106,7 +106,7 @@ def test_what_was_saved_of_a_server_is_used_once(stopped: Stopped) -> None:
 def test_another_one_is_made_anew_and_what_was_there_is_kept(stopped: Stopped, left: str) -> None:
     path = stopped.path
     if left == "an old copy":
-        register_file.save(path, stopped.grown.pack())
+        witness_state_file.save(path, stopped.grown.pack())
     elif left == "a damaged one":
         path.write_bytes(path.read_bytes()[:-1] + b"\0")
     else:
@@ -198,13 +198,13 @@ def test_two_histories_seed_nothing(stopped: Stopped, at: str) -> None:
         stopped.learn("b", other)
         stopped.path.unlink()
     else:
-        register_file.save(stopped.path, other.pack())
+        witness_state_file.save(stopped.path, other.pack())
     with pytest.raises(RegistersDiffer, match="epoch 7"):
         rebuild_witness(stopped.config)
     assert stopped.stored() == (other if at == "witness" else None)
 
 
 def test_another_clusters_register_is_left_alone(stopped: Stopped) -> None:
-    register_file.save(stopped.path, stopped.grown._replace(cluster_id="another").pack())
+    witness_state_file.save(stopped.path, stopped.grown._replace(cluster_id="another").pack())
     with pytest.raises(WrongCluster):
         rebuild_witness(stopped.config)

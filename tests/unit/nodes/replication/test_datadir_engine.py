@@ -13,7 +13,7 @@ from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
 from nodes.config.cluster import ConfigError, one_host
-from nodes.config.engine import JetStreamConfig
+from nodes.config.jetstream import JetStreamConfig
 from nodes.replication.datadir import initialise, open_log, register_path
 
 

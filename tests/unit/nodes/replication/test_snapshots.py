@@ -24,7 +24,7 @@ from es.replication.fold import Fold
 from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.keys import principals
-from nodes.keys.cluster_keys import rotate_keys
+from nodes.keys.key_management import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles

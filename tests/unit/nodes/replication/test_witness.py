@@ -8,7 +8,7 @@ import pytest
 
 from nodes.config.cluster import one_host
 from nodes.process.loop import Loop
-from nodes.replication import register_file
+from nodes.replication import witness_state_file
 from nodes.replication.datadir import initialise, register_path
 from nodes.replication.witness import WitnessProcess
 from nodes.transport import sockets
@@ -25,9 +25,9 @@ def test_a_register_is_durable_before_a_restarted_witness_speaks_of_it(
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
     initialise(config)
     path = register_path(config.witness.data)
-    stored = register_file.load(path)
+    stored = witness_state_file.load(path)
     saved: list[tuple[Path, bytes]] = []
-    monkeypatch.setattr(register_file, "save", lambda path, record: saved.append((path, record)))
+    monkeypatch.setattr(witness_state_file, "save", lambda path, record: saved.append((path, record)))
     loop, context = Loop(), sockets.context()
     shell = WitnessProcess(config, loop, context, Authenticator(OPEN, loop, context, NODES_ALONE))
     assert saved == [(path, stored)]

@@ -19,7 +19,7 @@ from es.log.lmdb_log import LmdbLog
 from es.replication.messages import Member, unpack_register
 from nodes.config.cluster import BASE_PORTS, ConfigError
 from nodes.config.file import render
-from nodes.replication import register_file
+from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from ops.cluster import directory as cluster_dir
 from ops.cluster.directory import is_on_trial, prepare, run_directory, term_on, write_whole
@@ -41,7 +41,7 @@ def log_identity(data: Path) -> Member:
 def test_init_makes_logs_and_the_first_register_and_a_second_time_changes_nothing(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     members = identities(tmp_path)
-    stored = register_file.load(register_path(tmp_path / "witness"))
+    stored = witness_state_file.load(register_path(tmp_path / "witness"))
     assert stored is not None
     register = unpack_register(stored)
     assert (register.epoch, register.primary.node, list(register.in_sync)) == (1, "a", members)
@@ -55,7 +55,7 @@ def test_init_makes_logs_and_the_first_register_and_a_second_time_changes_nothin
         assert (refused.returncode, refused.stdout) == (2, "")
         assert f"{tmp_path}/aulario.toml conflicts with these options, and init does not change it" in refused.stderr
     assert identities(tmp_path) == members
-    assert register_file.load(register_path(tmp_path / "witness")) == stored
+    assert witness_state_file.load(register_path(tmp_path / "witness")) == stored
     assert (tmp_path / "aulario.toml").read_text() == before
 
 

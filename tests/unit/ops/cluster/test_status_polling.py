@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from nodes.config.cluster import ClusterConfig, one_host
-from nodes.config.engine import JetStreamConfig
+from nodes.config.jetstream import JetStreamConfig
 from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import assemble, fetch_status, label, not_ours, process_names, unreadiness
 from ops.lab.scratch_directory import free_base_port

@@ -13,14 +13,14 @@ import pytest
 from es.codec import Batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
-from es.log.checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
 from es.log.lmdb_log import LmdbLog
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
 from nodes.keys import principals
-from nodes.keys.cluster_keys import rotate_keys
+from nodes.keys.key_management import rotate_keys
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret
-from nodes.replication.checkpoints import files as checkpoint_files
-from nodes.replication.checkpoints.files import head_path, history_path, record
+from nodes.replication.signed_checkpoints import files as checkpoint_files
+from nodes.replication.signed_checkpoints.files import head_path, history_path, record
 from ops.log.checkpoint_text import to_plain
 from ops.log.reader import opened
 from tests.contract.chains import chain

@@ -14,8 +14,8 @@ from nodes.config.cluster import one_host
 from nodes.keys.public_keys import remove_allowed
 from nodes.process.loop import Loop
 from nodes.rooms import principals, wire
-from nodes.rooms.cluster_keys import ensure_keys
 from nodes.rooms.faculty.io_shell import FacultyShell
+from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.permissions import PROGRAMS, ROLES
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import rejection_log, sockets

@@ -14,19 +14,19 @@ from urllib.parse import quote, unquote, urlencode
 import pytest
 from starlette.types import ASGIApp
 
-from nodes.keys.cluster_keys import make_missing
+from nodes.keys.key_management import make_missing
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import ensure_config, let_in, place_of
-from ops.cluster.applications import principals_of
+from ops.cluster.application_lookup import principals_of
 from ops.cluster.directory import config_in_force, prepare
 from ops.web.authentication import UserSessions
 from ops.web.chat.app import part
-from ops.web.chat.program_rooms import ProgramScheduleCache
+from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
 from ops.web.chat.websocket_session import SharedChatState
 from ops.web.rooms import app as rooms_part
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import build
 from projections.rooms.domain.catalog import default_catalog

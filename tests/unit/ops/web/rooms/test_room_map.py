@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import one_host
-from ops.web.rooms.live.follower import LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import default_catalog

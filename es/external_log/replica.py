@@ -1,0 +1,205 @@
+"""A server whose log is stored by an external engine, such as a NATS JetStream stream.
+
+No witness is needed, because appends are conditional: the engine accepts exactly one successor to each batch and
+rejects all others. The server whose batch starts an epoch is the primary of that epoch.
+
+The replica treats the engine as a peer named ENGINE that uses the same messages as a server. The engine handles these
+effects in order:
+
+    Publish(Frame)        Append the batch. The reply is Ack if the batch is now in the log, or Outdated if another
+                          batch has its position or its predecessor is missing. After Outdated, all frames are
+                          dropped until the next Fetch.
+    Tell(ENGINE, Fetch)   Read after an event. The reply is Batches, starting from the engine's last batch boundary
+                          at or before that event.
+    Tell(ENGINE, other)   Broadcast the message to all other servers.
+    Emit(Beacon)          Broadcast the beacon to all other servers.
+
+A batch commits when both this server's disk and the engine have stored it. A batch that the engine never accepted is
+truncated when another batch takes its position, or when this server claims the next epoch. No client has received a
+result from such a batch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final
+
+from es.errors import RemoteProtocolError
+from es.external_log.backup import ExternalLogBackup
+from es.external_log.primary import ExternalLogPrimary
+from es.log.base import EventLog
+from es.machine import Machine
+from es.replication.clock_reading import ClockReading
+from es.replication.fold import Fold
+from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, members
+from es.replication.replica import Replica
+from es.replication.timing import Timing
+
+UNCONFIRMED: Final = "requests are waiting for the engine, which is not acknowledging writes: {trouble}"
+UNANSWERED: Final = "no server can become primary until the engine responds: {trouble}"
+EMPTY: Final = "the engine's log is empty: run `aulario engine fill` to initialize it or restore it from the servers"
+FORGOTTEN: Final = (
+    "the engine's log ends at event {here}, but another server has committed events up to {there}: "
+    "that server will restore them once it is running and can reach the engine"
+)
+
+
+class ExternalLogReplica(Replica):
+    """A replica that uses an engine, instead of a witness and backups, for commits and failover.
+
+    If several servers detect that there is no primary, the one with the lowest `rank` tries to take over first.
+    `copies` is the number of disks on which the engine stores an acknowledged batch. The shell sets `trouble` to the
+    reason why the engine is not responding, or to None.
+    """
+
+    _follows_by = ExternalLogBackup
+    following: ExternalLogBackup | None
+
+    def __init__(
+        self,
+        log: EventLog,
+        machines: Sequence[Machine],
+        timing: Timing,
+        now: ClockReading,
+        begin: Callable[[], Fold] | None = None,
+        *,
+        rank: int,
+        copies: int,
+    ) -> None:
+        super().__init__(log, machines, timing, now, begin)
+        self._leads_by = partial(ExternalLogPrimary, copies)
+        self.node.register = None  # it may come from a witness, or from a claim that failed
+        self.trouble: str | None = None
+        self._confirmed_seq = 1
+        """The highest commit point reported by another server.
+
+        It is at least 1, so that no server becomes primary with an empty log, whose events may have been lost.
+        """
+        self._patience_us = timing.grace_us + 2 * rank * timing.beacon_us
+
+    @property
+    def has_engine(self) -> bool:
+        """Whether the engine is responding."""
+        return self.trouble is None
+
+    def is_in_sync(self, now: ClockReading) -> bool:
+        """Return whether this server is current enough to take over.
+
+        It may lag by less than `grace`, because it reads missing events from the engine before it becomes primary.
+        """
+        node = self.node
+        return node.register is not None and not node.lagging and self.lag_us(now) < node.timing.grace_us
+
+    def waits_for(self, now: ClockReading) -> str | None:
+        """Return a sentence that explains why this server cannot make progress, or None if it can."""
+        grace_us, following = self.node.timing.grace_us, self.following
+        trouble = self.trouble or "cause unknown"
+        if following is None:
+            is_blocked = self.speaks(now) and self.uncommitted_us(now) >= grace_us
+            return UNCONFIRMED.format(trouble=trouble) if is_blocked else None
+        if following.silent_us(now.boot_us) < grace_us:
+            return None
+        if following.unanswered_us(now.boot_us) >= grace_us:
+            return UNANSWERED.format(trouble=trouble)
+        if self.node.commit_seq == 0:
+            return EMPTY
+        if self.node.commit_seq < self._confirmed_seq:
+            return FORGOTTEN.format(here=self.node.commit_seq, there=self._confirmed_seq)
+        return "no server has become primary yet"
+
+    # -- messages
+
+    def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
+        following, node = self.following, self.node
+        match message:
+            case Ack(member=member) if member == ENGINE:
+                super()._dispatch(message, sender, now)
+            case Ack():
+                self._confirmed_seq = max(self._confirmed_seq, message.durable_seq)
+            case Outdated(_, epoch) if self.leading is not None and epoch == node.epoch:
+                self._follow(now)
+            case Batches() if following is not None:
+                self._on_batches(following, message, now)
+            case Beacon(register) if self._ours(register.cluster_id):
+                self._on_beacon(message, sender, now)
+            case Leaving(_, epoch) if following is not None and (epoch, sender) == (node.epoch, following.primary):
+                following.is_left = True
+            case _:
+                node.ignore("not for a data node")
+
+    def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
+        """Follow the beacon's sender, unless its epoch is stale.
+
+        Only an established primary sends beacons. If this server has claimed the same epoch, its claim has failed.
+        """
+        node, register = self.node, beacon.register
+        if register.epoch < max(node.epoch, node.chain.head.epoch):
+            node.ignore("stale epoch")
+            return
+        self._confirmed_seq = max(self._confirmed_seq, beacon.commit_seq)
+        if self.leading is not None:
+            self._follow(now)
+        if register != node.register:
+            self._adopt(register, now)
+            self.following = ExternalLogBackup(node, now.boot_us)
+        if self.following is not None:
+            self.following.on_beacon(beacon, now.boot_us)
+
+    def _on_batches(self, following: ExternalLogBackup, answer: Batches, now: ClockReading) -> None:
+        node = self.node
+        try:
+            following.on_batches(answer, now.boot_us)
+        except RemoteProtocolError as error:
+            self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
+            return
+        is_vacant = following.lacks_primary(now.boot_us, self._patience_us) and not self._awaits_heir(now)
+        if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
+            self._claim_next(following, now)
+
+    # -- failover and handover
+
+    def _claim_next(self, following: ExternalLogBackup, now: ClockReading) -> None:
+        """Try to become primary by appending the first batch of the next epoch."""
+        node = self.node
+        if following.primary is None:
+            self._cause = "start"
+        else:
+            self._cause = "switchover" if following.is_left else "failover"
+        self._silence_us, self._promoting_us = now.boot_us - following.heard_us, now.boot_us
+        if node.chain.head.seq > node.commit_seq:
+            node.truncate_after(node.commit_seq)
+            node.persist(now.boot_us, truncate_after=node.commit_seq)
+        in_sync = members(node.me, ENGINE)
+        self._adopt(Register(node.cluster_id, node.chain.head.epoch + 1, node.me, in_sync, 0, node.life), now)
+        self.following = None
+        self._move("no server leads the engine's log")
+        self._open(now)
+
+    def _adopt(self, register: Register, now: ClockReading) -> None:
+        """Adopt `register`, even if the current one has the same epoch: that one may be from a failed claim."""
+        self.node.register = None
+        self.node.adopt(register, now.boot_us)
+
+    def _follow(self, now: ClockReading) -> None:
+        """Become a backup, because another server is or may be primary."""
+        self._move("another epoch began")
+        self.leading = None
+        self.node.drop_speculation()
+        self.following = ExternalLogBackup(self.node, now.boot_us)
+
+    def _hand_over(self, now: ClockReading) -> None:
+        """Step down once no request is in flight, or cancel the handover if that takes too long."""
+        leading = self.leading
+        if leading is not None and leading.heir is not None:
+            self._step_down(leading.heir, now)
+        elif leading is not None and leading.leaves and now.boot_us >= self._stays_at_us:
+            leading.stay()
+
+    # -- witness steps, which do not apply
+
+    def _beat(self, now: ClockReading) -> None:
+        """Do nothing: there is no witness to send heartbeats to."""
+
+    def _seek(self, now: ClockReading) -> None:
+        """Do nothing: takeover starts in `_on_batches`, since only the engine can show that there is no primary."""

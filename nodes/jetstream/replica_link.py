@@ -1,0 +1,234 @@
+"""A server's connection to the JetStream stream that stores its log, and through NATS to the other servers.
+
+It replaces `nodes.replication.peer_links.PeerLinks` and implements the engine protocol described in
+`es.external_log.replica`. The NATS client runs in a background thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable
+from threading import Thread
+from typing import Any, Final, TypeVar
+
+from nats.aio.msg import Msg
+from nats.errors import Error as NatsError
+from nats.js.errors import NotFoundError
+
+from es.codec import prev_hash_of, stamp_of
+from es.errors import RemoteProtocolError
+from es.external_log.replica import ExternalLogReplica
+from es.replication.clock_reading import ClockReading
+from es.replication.effects import WITNESS, EmitBeacon, PublishFrame, SendMessage
+from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message, Outdated, pack, sender_of, unpack
+from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
+from nodes.jetstream.stream import START, LogStream, StreamPosition
+from nodes.process.loop import PollRegistry
+
+PAUSE_S: Final = 0.02
+TO_ALL: Final = "beacon"
+NO_STREAM: Final = "NATS has no stream {!r}: create it with `aulario engine fill`"
+
+Answer = TypeVar("Answer")
+
+
+class JetStreamLink:
+    """Carry out an `ExternalLogReplica`'s network effects through NATS.
+
+    `deliver(message, sender, now)` is called in the server's event loop for each incoming message. The loop ends with
+    ConfigError if NATS denies this server access to the stream, or if the stream's settings could lose events.
+    """
+
+    def __init__(
+        self,
+        config: ClusterConfig,
+        own: ServerConfig,
+        loop: PollRegistry,
+        replica: ExternalLogReplica,
+        deliver: Callable[[Message, str, ClockReading], None],
+    ) -> None:
+        assert config.engine is not None
+        self._engine = config.engine
+        self._cluster_id, self._name = config.cluster_id, own.name
+        self._loop = loop
+        self._replica = replica
+        self._deliver = deliver
+        self.ignored: Counter[str] = Counter({"malformed": 0, "engine silent": 0})
+        self._trouble: str | None = "NATS has not answered yet"
+        self._was_connected = False
+        self.open()
+
+    # -- called in the server's event loop
+
+    def open(self) -> None:
+        """Start the background thread and connect to NATS. This may be called again after `close`."""
+        self._inbox: deque[tuple[Message, str] | Exception] = deque()
+        self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self._loop.register(self._inbox_fd, self._drain_inbox)
+        self._stream = LogStream(self._engine, self._name, self._on_error)
+        self._place, self._is_place_verified = START, False
+        self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
+        self._thread_loop = asyncio.new_event_loop()
+        self._main_task = self._thread_loop.create_task(self._main())
+        self._thread = Thread(target=self._run, name="nats", daemon=True)
+        self._thread.start()
+
+    def tick(self, now: ClockReading) -> None:
+        """Pass the current NATS error, if any, to the replica's status. Call this several times per second."""
+        self._replica.trouble = self._trouble
+
+    def publish(self, effect: PublishFrame) -> None:
+        """Queue a batch to be appended to the stream."""
+        self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.frame)
+
+    def emit(self, effect: EmitBeacon) -> None:
+        """Send a beacon to the other servers."""
+        self._send_soon(TO_ALL, effect.beacon)
+
+    def tell(self, effect: SendMessage) -> None:
+        """Queue a fetch from the stream, or send any other message to one or all of the other servers."""
+        if isinstance(effect.message, Fetch):
+            self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.message)
+        elif effect.node != WITNESS:
+            self._send_soon(TO_ALL if effect.node == ENGINE.node else f"to.{effect.node}", effect.message)
+
+    def close(self) -> None:
+        """Flush outgoing messages, disconnect and stop the background thread."""
+        self._thread_loop.call_soon_threadsafe(self._main_task.cancel)
+        self._thread.join()
+        self._thread_loop.close()
+        self._loop.unregister(self._inbox_fd)
+        os.close(self._inbox_fd)
+
+    def _send_soon(self, subject: str, message: Message) -> None:
+        sending = self._send(f"{self._engine.stream}.{subject}", pack(message))
+        asyncio.run_coroutine_threadsafe(sending, self._thread_loop)
+
+    def _drain_inbox(self, _: ClockReading) -> None:
+        os.eventfd_read(self._inbox_fd)
+        now = self._loop.clock()  # read the clock again, so that no beacon is received before it was sent
+        while self._inbox:
+            item = self._inbox.popleft()
+            if isinstance(item, Exception):
+                raise item
+            self._deliver(*item, now)
+
+    # -- called in the background thread
+
+    def _run(self) -> None:
+        try:
+            self._thread_loop.run_until_complete(self._main_task)
+        except asyncio.CancelledError:
+            pass
+        except Exception as error:  # noqa: BLE001 - re-raised in the server's event loop
+            self._post(error)
+        self._thread_loop.run_until_complete(self._shut_down())
+
+    async def _main(self) -> None:
+        await self._stream.connect(self._on_reconnected)
+        self._was_connected = True
+        for subject in (TO_ALL, f"to.{self._name}"):
+            await self._stream.nats.subscribe(f"{self._engine.stream}.{subject}", cb=self._on_peer_message)
+        try:
+            await self._serve_requests()
+        except RemoteProtocolError as error:
+            why = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
+            raise ConfigError("engine.stream", why) from None
+
+    async def _shut_down(self) -> None:
+        await self._stream.close()
+        others = asyncio.all_tasks() - {asyncio.current_task()}
+        for task in others:
+            task.cancel()
+        await asyncio.gather(*others, return_exceptions=True)
+
+    def _post(self, item: tuple[Message, str] | Exception) -> None:
+        self._inbox.append(item)
+        os.eventfd_write(self._inbox_fd, 1)
+
+    async def _on_peer_message(self, message: Msg) -> None:
+        try:
+            decoded = unpack(message.data)
+        except RemoteProtocolError:
+            self.ignored["malformed"] += 1
+        else:
+            self._post((decoded, sender_of(decoded) or ""))
+
+    async def _send(self, subject: str, data: bytes) -> None:
+        """Publish a message, or drop it while disconnected: the NATS client would buffer it and deliver it stale."""
+        if self._stream.nats.is_connected:
+            await self._stream.nats.publish(subject, data)
+
+    async def _on_reconnected(self) -> None:
+        """Recheck the stream position at the next fetch: the stream may have been restored from an older copy."""
+        self._is_place_verified, self._trouble = False, None
+
+    async def _on_error(self, error: Exception) -> None:
+        self._trouble = str(error)
+        refusal = ConfigError("engine.credentials", f"NATS denied access to this account: {self._trouble}")
+        if "permissions violation" in self._trouble.lower():
+            self._post(refusal)
+        elif "authorization violation" in self._trouble.lower() and not self._was_connected:
+            raise refusal  # propagates from `connect`
+
+    # -- appends and fetches
+
+    async def _serve_requests(self) -> None:
+        """Handle appends and fetches in order.
+
+        After a rejected append, drop further appends until the next fetch, because they build on the rejected batch.
+        """
+        is_refused = False
+        while True:
+            request = await self._requests.get()
+            answer: Message
+            if isinstance(request, Fetch):
+                answer = await self._read(request)
+            elif is_refused:
+                continue
+            else:
+                answer = await self._append(request)
+            is_refused = isinstance(answer, Outdated)
+            self._post((answer, ENGINE.node))
+
+    async def _append(self, frame: Frame) -> Ack | Outdated:
+        place, stamp = self._place, stamp_of(frame.batch)
+        is_next = prev_hash_of(frame.batch) == place.hash
+        if is_next and await self._retry(self._stream.append, frame.batch, place.position):
+            self._place = StreamPosition(place.position + 1, stamp.last_seq, stamp.hash)
+            return Ack(self._cluster_id, frame.sender_epoch, ENGINE, stamp.last_seq, stamp.hash)
+        self._is_place_verified = False
+        return Outdated(self._cluster_id, frame.sender_epoch)
+
+    async def _read(self, fetch: Fetch) -> Batches:
+        place = self._place
+        if place.hash != fetch.hash or not self._is_place_verified:
+            self._is_place_verified = True
+            place = await self._retry(self._stream.find, fetch.after_seq)
+        batches, more = await self._retry(self._stream.read, place.position)
+        self._place = place
+        if batches:
+            stamp = stamp_of(batches[-1])
+            self._place = StreamPosition(place.position + len(batches), stamp.last_seq, stamp.hash)
+        last_seq = self._place.seq
+        return Batches(
+            self._cluster_id, fetch.epoch, last_seq, place.seq, place.hash, last_seq + more, tuple(batches)
+        )
+
+    async def _retry(self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:
+        """Call `operation` until it succeeds, and record each NATS or network error as the current problem."""
+        while True:
+            try:
+                answer = await operation(*args)
+            except (NatsError, OSError) as error:
+                self.ignored["engine silent"] += 1
+                if isinstance(error, NotFoundError):
+                    self._trouble = NO_STREAM.format(self._engine.stream)
+                elif self._stream.nats.is_connected:
+                    self._trouble = getattr(error, "description", None) or str(error)
+                await asyncio.sleep(PAUSE_S)
+            else:
+                self._trouble = None
+                return answer

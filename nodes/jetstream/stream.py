@@ -1,0 +1,183 @@
+"""Access to the NATS JetStream stream that stores the log. It contains exactly one message per batch, in order."""
+
+from __future__ import annotations
+
+import json
+import ssl
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from nats.aio.client import Client
+from nats.errors import Error as NatsError
+from nats.js.api import StreamConfig
+from nats.js.errors import APIError, NoStreamResponseError, NotFoundError
+
+from es.codec import GENESIS_HASH, stamp_of
+from es.limits import BATCH_BYTES_MAX, FETCH_BATCHES_MAX, FETCH_BYTES_MAX
+from nodes.config.cluster import ConfigError
+from nodes.config.jetstream import JetStreamConfig
+from nodes.jetstream.credentials import read_credentials
+
+ANSWER_S: Final = 0.5
+RECONNECT_S: Final = 0.05
+
+WRONG_LAST_SEQUENCE: Final = (10071, 10164)
+NO_MESSAGE: Final = 10037
+"""JetStream API error codes."""
+
+KEEPS_ALL: Final = {"retention": "limits", "max_age": 0, "discard": "new", "deny_delete": True, "deny_purge": True}
+"""The stream settings required to ensure that no message is ever removed."""
+
+END_OF_BATCH, NOTHING_THERE = "204", "404"
+"""The status codes that end the response to a direct get request."""
+
+OLDEST_VERSION: Final = (2, 12, 3)
+"""The minimum NATS server version. Older versions can lose acknowledged messages."""
+
+
+class StreamPosition(NamedTuple):
+    """A position in the stream: message number `position` is the batch with hash `hash` that ends at event `seq`."""
+
+    position: int
+    seq: int
+    hash: bytes
+
+
+START: Final = StreamPosition(0, 0, GENESIS_HASH)
+
+
+class LogStream:
+    """A NATS client for the stream that stores the log.
+
+    `who` identifies this client in the connection name. `on_error` is called with connection errors. Stream operations
+    raise NatsError if NATS does not respond.
+    """
+
+    def __init__(self, engine: JetStreamConfig, who: str, on_error: Callable[[Exception], Awaitable[None]]) -> None:
+        self.name = engine.stream
+        self._engine = engine
+        self._client_name = who
+        self._on_error = on_error
+        self.nats = Client()
+        self._js = self.nats.jetstream(timeout=ANSWER_S)
+
+    async def connect(self, on_reconnected: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Connect to NATS. The client reconnects automatically afterwards.
+
+        Raise ConfigError if the NATS server is too old or its `max_payload` is smaller than the largest batch.
+        """
+        engine = self._engine
+        options: dict[str, Any] = {} if engine.credentials is None else dict(read_credentials(engine.credentials))
+        if engine.ca is not None:
+            options["tls"] = ssl.create_default_context(cafile=engine.ca)
+        await self.nats.connect(
+            list(engine.urls),
+            name=f"aulario {self._client_name}",
+            error_cb=self._on_error,
+            reconnected_cb=on_reconnected,
+            max_reconnect_attempts=-1,
+            reconnect_time_wait=RECONNECT_S,  # type: ignore[arg-type]
+            connect_timeout=1,
+            ping_interval=1,
+            no_echo=True,
+            **options,
+        )
+        version = self.nats.connected_server_version
+        if (version.major, version.minor, version.patch) < OLDEST_VERSION:
+            needed = ".".join(map(str, OLDEST_VERSION))
+            raise ConfigError("engine.urls", f"NATS server version {version} is too old; upgrade to {needed} or later")
+        if self.nats.max_payload < BATCH_BYTES_MAX:
+            why = f"NATS's max_payload is {self.nats.max_payload} bytes; raise it to at least {BATCH_BYTES_MAX}"
+            raise ConfigError("engine.urls", why)
+
+    async def close(self) -> None:
+        """Flush outgoing messages and disconnect."""
+        with suppress(OSError):  # NATS has already closed the connection
+            await self.nats.close()
+
+    # -- stream management
+
+    async def length(self) -> int:
+        """Return the number of messages in the stream.
+
+        Raise NotFoundError if the stream does not exist, or ConfigError if its settings could lose messages.
+        """
+        info = await self._js.stream_info(self.name)
+        for key, value in KEEPS_ALL.items():
+            if (found := getattr(info.config, key)) != value:
+                raise ConfigError("engine.stream", f"the stream {self.name!r} must have {key} = {value}, not {found}")
+        return info.state.last_seq
+
+    async def create(self) -> None:
+        """Create the stream with the required settings."""
+        config: dict[str, Any] = {"name": self.name, "subjects": [f"{self.name}.log"], "storage": "file", **KEEPS_ALL}
+        await self._js.add_stream(StreamConfig(**config, num_replicas=self._engine.replicas, allow_direct=True))
+
+    # -- messages
+
+    async def append(self, data: bytes, after: int) -> bool:
+        """Append a batch directly after message number `after`, and return whether it is stored there.
+
+        The call is idempotent: it also returns True if the same batch was already there. False means that a different
+        batch has that position, or that message `after` does not exist.
+        """
+        headers = {"Nats-Expected-Last-Sequence": str(after)}
+        try:
+            await self._js.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
+            return True
+        except NoStreamResponseError:
+            await self.length()  # raises NotFoundError if the stream does not exist
+            raise
+        except APIError as error:
+            if error.err_code not in WRONG_LAST_SEQUENCE:
+                raise
+        stored = await self._at(after + 1)
+        if stored is None and await self.length() >= after:
+            raise NatsError("the previous batch is still being stored")
+        return stored == data
+
+    async def _at(self, position: int) -> bytes | None:
+        """Return the message at `position`, read from the stream's leader, or None if there is none."""
+        try:
+            return (await self._js.get_msg(self.name, position)).data or b""
+        except NotFoundError as error:
+            if error.err_code == NO_MESSAGE:
+                return None
+            raise
+
+    async def find(self, seq: int) -> StreamPosition:
+        """Return the position of the last batch that ends at or before event `seq`, or START if there is none."""
+        found, high = START, await self.length()
+        while found.position < high:
+            middle = (found.position + high + 1) // 2
+            stamp = stamp_of(await self._at(middle) or b"")
+            if stamp.last_seq <= seq:
+                found = StreamPosition(middle, stamp.last_seq, stamp.hash)
+            else:
+                high = middle - 1
+        return found
+
+    async def read(self, after: int) -> tuple[list[bytes], int]:
+        """Return the next batches after message number `after`, and the number of batches that remain.
+
+        Any JetStream replica may respond, so the result can lag behind the stream's leader.
+        """
+        inbox = self.nats.new_inbox()
+        answers = await self.nats.subscribe(inbox)
+        request = {"seq": after + 1, "batch": FETCH_BATCHES_MAX, "max_bytes": FETCH_BYTES_MAX}
+        try:
+            await self.nats.publish(f"$JS.API.DIRECT.GET.{self.name}", json.dumps(request).encode(), inbox)
+            batches: list[bytes] = []
+            while True:
+                message = await answers.next_msg(ANSWER_S)
+                headers = message.headers or {}
+                status = headers.get("Status")
+                if status is None:
+                    batches.append(message.data)
+                elif status in (END_OF_BATCH, NOTHING_THERE):
+                    return batches, int(headers.get("Nats-Num-Pending", 0))
+                else:
+                    raise NatsError(headers.get("Description", status))
+        finally:
+            await answers.unsubscribe()

@@ -1,0 +1,215 @@
+"""Sign a server's checkpoints, send them to other nodes, and check its log against the copies that they send back.
+
+The server must call `on_committed` for every `Committed` effect, `on_message` for every `Checkpointed` message and
+`on_turn` several times per second, and must send the messages that these methods return.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from shlex import quote
+from typing import Final
+
+from es.codec import Batch
+from es.errors import LogContradicted
+from es.log.base import EMPTY, EventLog, LogHead
+from es.log.chain_rules import head_of
+from es.log.signed_checkpoint import (
+    Checkpoint,
+    SignedCheckpoint,
+    checkpoint_at,
+    contradiction,
+    encode,
+    is_signed_by,
+    sign,
+)
+from es.replication.clock_reading import ClockReading
+from es.replication.effects import WITNESS, SendMessage
+from es.replication.messages import Checkpointed
+from nodes.config.cluster import ClusterConfig, ServerConfig
+from nodes.keys.signing_keys import SigningKeys
+from nodes.process.logs import logger
+from nodes.replication.signed_checkpoints import files as checkpoint_files
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path
+from nodes.replication.signed_checkpoints.peer_store import UNSIGNED, PeerCheckpointStore
+from nodes.replication.signed_checkpoints.schedule import CheckpointSchedule
+from nodes.replication.signed_checkpoints.writer import CheckpointWriter
+
+SAY_US: Final = 1_000_000
+"""The interval at which checkpoints are resent, because messages may be lost."""
+
+AHEAD_EVENTS_MAX: Final = 1 << 20
+"""A peer's checkpoint is stored only if it is at most this many events ahead of the local log."""
+
+
+class CheckpointIssuer:
+    """Sign and exchange the checkpoints of one server.
+
+    Create this before the server opens a port. Raises LogContradicted if the log does not match the checkpoints that
+    the server signed earlier.
+    """
+
+    def __init__(self, config: ClusterConfig, own: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
+        self._own = own.name
+        self._data = own.data
+        self._log = log
+        self._keys = keys
+        others = [server.name for server in config.servers if server.name != own.name]
+        self._others = (*others, WITNESS)
+        self._resend_us = 0
+        self._is_contradicted = False
+        lasting, self._newest = self._load_own()
+        self._schedule = CheckpointSchedule(_head(self._newest), _head(lasting))
+        if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
+            self._schedule.committed(head_of(committed), now_us=0)
+        self._writer = CheckpointWriter(own.data)
+        self.keeper = PeerCheckpointStore(
+            own.data, config.cluster_id, others, self._keys, self._writer.keep, self._is_plausible
+        )
+
+    @property
+    def signed_seq(self) -> int:
+        """The last event covered by a signature of this server; 0 if there is none."""
+        return _head(self._newest).seq
+
+    def on_committed(self, batches: Sequence[Batch], now: ClockReading) -> None:
+        """Record that these batches have committed."""
+        self._schedule.committed(head_of(batches[-1]), now.boot_us)
+
+    def on_turn(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
+        """Sign a checkpoint if one is due, and return the messages to send, including periodic repeats."""
+        messages = self._sign(now.boot_us, durable_seq)
+        if now.boot_us >= self._resend_us:
+            self._resend_us = now.boot_us + SAY_US
+            if self._keys.refresh():
+                self._schedule.begin_again(now.boot_us)
+            messages = messages or self._announcements()
+            messages += [SendMessage(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
+        return messages
+
+    def on_message(self, message: Checkpointed, now: ClockReading) -> list[SendMessage]:
+        """Store a peer's checkpoint, or check the log against a checkpoint of this server that a peer sent back.
+
+        Raises LogContradicted.
+        """
+        signed = self.keeper.read(message.signed, now.boot_us)
+        if signed is None:
+            return []
+        if signed.checkpoint.node == self._own:
+            self._check(signed)
+            return []
+        newer = self.keeper.take(signed)
+        return [] if newer is None else [SendMessage(newer.checkpoint.node, _message(newer))]
+
+    def last(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
+        """Sign the last committed event immediately. Call this at shutdown."""
+        return self._sign(now.boot_us, durable_seq, last=True)
+
+    def close(self) -> None:
+        """Write pending checkpoints."""
+        self._writer.close()
+
+    def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[SendMessage]:
+        seed = self._keys.seed
+        if seed is None or self._is_contradicted or (due := self._schedule.due(durable_seq, now_us, last=last)) is None:
+            return []
+        self._newest = sign(seed, checkpoint_at(self._log.identity, due.head))
+        self._writer.keep(self._own, [self._newest])
+        if due.lasting:
+            self._writer.append(self._newest)
+        return self._announcements()
+
+    def _announcements(self) -> list[SendMessage]:
+        newest = self._newest
+        return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._others]
+
+    def _check(self, signed: SignedCheckpoint) -> None:
+        if signed == self._newest:
+            return
+        what = contradiction(self._log, signed.checkpoint)
+        if what is None:
+            return
+        if not is_signed_by(signed, self._keys.of(self._own)):
+            self.keeper.ignored[UNSIGNED] += 1
+            return
+        self._is_contradicted = True
+        raise LogContradicted(self._contradiction_message(what, "kept by another node"))
+
+    def _contradiction_message(self, what: str, where: str) -> str:
+        return (
+            f"the log in {self._data} contradicts this server's checkpoints: {what} (a checkpoint {where}); "
+            f"{how_to_refill(self._own, self._data)}"
+        )
+
+    def _is_plausible(self, checkpoint: Checkpoint) -> bool:
+        """Return whether a peer's checkpoint is within AHEAD_EVENTS_MAX of the local log.
+
+        A node that is further behind is still catching up, and stores the checkpoint when it is resent later.
+        """
+        return checkpoint.seq <= self._log.head().seq + AHEAD_EVENTS_MAX
+
+    # -- checkpoints from earlier runs
+
+    def _load_own(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
+        """Return the last checkpoint in this server's history, and its newest checkpoint overall."""
+        lasting = self._last_own(self._history())
+        newest = max((self._last_own(self._heads()), lasting), key=lambda one: _head(one).seq)
+        for one in (lasting, newest):
+            if one is not None and (what := contradiction(self._log, one.checkpoint)):
+                raise LogContradicted(self._contradiction_message(what, "of its own"))
+        return lasting, newest
+
+    def _history(self) -> Sequence[SignedCheckpoint]:
+        path = history_path(self._data)
+        try:
+            records = checkpoint_files.read(path, HISTORY_BYTES_MAX)
+            if records is None:
+                checkpoint_files.create(path)
+            elif records.torn is not None:
+                logger().warning("truncating an invalid record at the end of the checkpoint history", path=str(path))
+                checkpoint_files.cut(path, records.torn)
+        except OSError as error:
+            logger().warning("could not open the checkpoint history", path=str(path), why=error.strerror)
+            return ()
+        return () if records is None else records.signed
+
+    def _heads(self) -> Sequence[SignedCheckpoint]:
+        path = head_path(self._data, self._own)
+        try:
+            records = checkpoint_files.read(path, HEADS_BYTES_MAX)
+        except OSError as error:
+            logger().warning("could not read checkpoints", path=str(path), why=error.strerror)
+            return ()
+        return () if records is None else records.signed
+
+    def _last_own(self, signed: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
+        """Return the last checkpoint that this incarnation signed with a key that is still allowed."""
+        identity, keys = self._log.identity, self._keys.of(self._own)
+        for one in reversed(signed):
+            checkpoint = one.checkpoint
+            owner = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)
+            if owner == (identity.cluster_id, identity.node, identity.incarnation) and is_signed_by(one, keys):
+                return one
+        return None
+
+
+def how_to_refill(server: str, data: Path) -> str:
+    """Return instructions for recovering a server whose log was rolled back."""
+    where = f"--dir {quote(str(data.parent))}"
+    return (
+        f"nothing was changed: to rebuild it from its peer, move the directory {data} away and run "
+        f"`aulario init --only {server} {where}`, then `aulario server {server} {where}`"
+    )
+
+
+def _message(signed: SignedCheckpoint) -> Checkpointed:
+    return Checkpointed(signed.checkpoint.cluster_id, encode(signed))
+
+
+def _head(signed: SignedCheckpoint | None) -> LogHead:
+    if signed is None:
+        return EMPTY
+    checkpoint = signed.checkpoint
+    return LogHead(checkpoint.seq, checkpoint.epoch, checkpoint.hash, checkpoint.ts_us)
+

@@ -1,0 +1,166 @@
+"""Store the newest checkpoints of other servers. Every server and the witness do this.
+
+An attacker who edits a log can recompute its hashes, and rolling back a data directory also rolls back its checkpoints.
+Copies on other nodes survive both. They are periodically sent back to the originating node, which halts if its log
+contradicts them.
+
+A stored checkpoint is valid only while its signing key is allowed. One signed with a revoked key proves nothing, but
+stays until a newer one replaces it, because the key may be allowed again.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Final
+
+from es.errors import RemoteProtocolError
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, is_signed_by
+from nodes.keys.signing_keys import SigningKeys
+from nodes.process.logs import logger
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
+
+INCARNATIONS_MAX: Final = 4
+"""The maximum number of checkpoints per node, one per incarnation. Beyond it, the one with the lowest seq is dropped.
+"""
+
+CHECKS_MAX: Final = 50
+"""The maximum number of checkpoints checked per CHECKS_US, so that a flood costs only a few milliseconds per second.
+
+A node signs at most ten per second (nodes.replication.signed_checkpoints.schedule).
+"""
+
+CHECKS_US: Final = 1_000_000
+
+MALFORMED: Final = "checkpoint malformed"
+ANOTHER_CLUSTER: Final = "checkpoint of another cluster"
+STRANGER: Final = "checkpoint of a stranger"
+UNSIGNED: Final = "checkpoint not signed by its node"
+FLOOD: Final = "checkpoint flood"
+TWO_HISTORIES: Final = "checkpoint of another history"
+IMPLAUSIBLE: Final = "checkpoint beyond what can be"
+WHYS: Final = (MALFORMED, ANOTHER_CLUSTER, STRANGER, UNSIGNED, FLOOD, TWO_HISTORIES, IMPLAUSIBLE)
+
+Kept = dict[str, SignedCheckpoint]
+"""Checkpoints of one node by incarnation."""
+
+
+class PeerCheckpointStore:
+    """Validate and store the checkpoints of the servers `names` in the data directory `data`.
+
+    `store` writes one server's checkpoints to disk without blocking. `is_plausible` rejects a checkpoint that is too
+    far ahead, which no genuine one could ever replace. `ignored` counts rejected checkpoints by reason.
+    """
+
+    def __init__(
+        self,
+        data: Path,
+        cluster_id: str,
+        names: Iterable[str],
+        keys: SigningKeys,
+        store: Callable[[str, Iterable[SignedCheckpoint]], None],
+        is_plausible: Callable[[Checkpoint], bool],
+    ) -> None:
+        self._cluster_id = cluster_id
+        self._keys = keys
+        self._store = store
+        self._is_plausible = is_plausible
+        self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
+        self._kept = {name: self._load(head_path(data, name), name) for name in names}
+        self._checked: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
+        self._checks = 0
+        self._checks_from_us = 0
+
+    def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
+        """Return the valid stored checkpoints of a node, one per incarnation."""
+        return tuple(self._valid(node).values()) if node in self._kept else ()
+
+    def read(self, encoded: bytes, now_us: int) -> SignedCheckpoint | None:
+        """Decode a checkpoint without checking its signature.
+
+        Return None, and count the reason, if it is malformed, belongs to another cluster or exceeds the rate limit.
+        """
+        if now_us - self._checks_from_us >= CHECKS_US:
+            self._checks, self._checks_from_us = 0, now_us
+        self._checks += 1
+        if self._checks > CHECKS_MAX:
+            self.ignored[FLOOD] += 1
+            return None
+        try:
+            signed = decode(encoded)
+        except RemoteProtocolError:
+            self.ignored[MALFORMED] += 1
+            return None
+        if signed.checkpoint.cluster_id != self._cluster_id:
+            self.ignored[ANOTHER_CLUSTER] += 1
+            return None
+        return signed
+
+    def take(self, signed: SignedCheckpoint) -> SignedCheckpoint | None:
+        """Store a checkpoint if its node signed it and it is newer than the stored one of that incarnation.
+
+        If the stored checkpoint is newer, return it so that it can be sent back: the node may have been rolled back.
+        """
+        checkpoint = signed.checkpoint
+        node = checkpoint.node
+        if node not in self._kept:
+            self.ignored[STRANGER] += 1
+            return None
+        valid = self._valid(node)
+        before = valid.get(checkpoint.incarnation)
+        if before == signed:
+            return None
+        if before is not None and checkpoint.seq < before.checkpoint.seq:
+            return before
+        if not is_signed_by(signed, self._keys.of(node)):
+            self.ignored[UNSIGNED] += 1
+            return None
+        if not self._is_plausible(checkpoint):
+            self.ignored[IMPLAUSIBLE] += 1
+            return None
+        if before is not None and checkpoint.seq == before.checkpoint.seq and checkpoint != before.checkpoint:
+            logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
+            self.ignored[TWO_HISTORIES] += 1
+            return None
+        self._keep(signed, self._kept[node], valid)
+        return None
+
+    def _keep(self, signed: SignedCheckpoint, kept: Kept, valid: Kept) -> None:
+        incarnation = signed.checkpoint.incarnation
+        kept[incarnation] = valid[incarnation] = signed
+        if len(kept) > INCARNATIONS_MAX:
+            others = (one for one in kept if one != incarnation)
+            least = min(others, key=lambda one: (one in valid, kept[one].checkpoint.seq))
+            del kept[least]
+            valid.pop(least, None)
+        self._store(signed.checkpoint.node, kept.values())
+
+    def _valid(self, node: str) -> Kept:
+        """Return the stored checkpoints of a node that are signed with a currently allowed key."""
+        keys = self._keys.of(node)
+        checked = self._checked.get(node)
+        if checked is None or checked[0] != keys:
+            valid = {inc: one for inc, one in self._kept[node].items() if is_signed_by(one, keys)}
+            if len(valid) < len(self._kept[node]):
+                logger().warning("ignoring stored checkpoints that no allowed key has signed", node=node)
+            checked = self._checked[node] = keys, valid
+        return checked[1]
+
+    def _load(self, path: Path, node: str) -> Kept:
+        """Load a node's checkpoints from disk."""
+        try:
+            records = read(path, HEADS_BYTES_MAX)
+        except OSError as error:
+            logger().warning("could not read checkpoints", path=str(path), why=error.strerror)
+            return {}
+        if records is None:
+            return {}
+        found = {
+            one.checkpoint.incarnation: one
+            for one in records.signed[:INCARNATIONS_MAX]
+            if one.checkpoint.node == node
+        }
+        if records.torn is not None or len(found) < len(records.signed):
+            logger().warning("ignoring invalid records in a checkpoint file", node=node, path=str(path))
+        return found

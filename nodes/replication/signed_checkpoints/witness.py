@@ -1,0 +1,71 @@
+"""Store every server's checkpoints on the witness, and send them back to a server when it reconnects."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from es.log.signed_checkpoint import SignedCheckpoint, encode
+from es.replication.clock_reading import ClockReading
+from es.replication.messages import Checkpointed, Heartbeat, Message
+from nodes.config.cluster import ClusterConfig
+from nodes.keys.signing_keys import SigningKeys
+from nodes.replication.signed_checkpoints.peer_store import PeerCheckpointStore
+from nodes.replication.signed_checkpoints.writer import CheckpointWriter
+
+KEYS_US: Final = 1_000_000
+"""The minimum interval between reloads of the allow-list."""
+
+
+class WitnessCheckpoints:
+    """Handle checkpoints on the witness.
+
+    Pass every message to `on_message` before the witness protocol sees it, and send the results back to the sender.
+    """
+
+    def __init__(self, config: ClusterConfig, epoch: Callable[[], int]) -> None:
+        """`epoch` returns the register's epoch; checkpoints of a later epoch are rejected."""
+        self._keys = SigningKeys(config.keys)
+        self._writer = CheckpointWriter(config.witness.data)
+        self._names = frozenset(server.name for server in config.servers)
+        self._cluster_id = config.cluster_id
+        self.keeper = PeerCheckpointStore(
+            config.witness.data, config.cluster_id, self._names, self._keys, self._writer.keep,
+            lambda checkpoint: checkpoint.epoch <= epoch(),
+        )  # fmt: skip
+        self._routes: dict[str, bytes] = {}
+        self._keys_us = 0
+
+    def on_message(self, route: bytes, message: Message, now: ClockReading) -> list[Checkpointed]:
+        """Store an incoming checkpoint, or return a server's stored checkpoints if it uses a new connection.
+
+        A server that was rolled back thus finds out before it is allowed to lead.
+        """
+        self._follow_keys(now.boot_us)
+        if isinstance(message, Checkpointed):
+            return self._take(message, now.boot_us)
+        if not isinstance(message, Heartbeat) or message.cluster_id != self._cluster_id:
+            return []
+        node = message.member.node
+        if node not in self._names or self._routes.get(node) == route:
+            return []
+        self._routes[node] = route
+        return _messages(self.keeper.kept(node))
+
+    def close(self) -> None:
+        """Write pending checkpoints."""
+        self._writer.close()
+
+    def _follow_keys(self, now_us: int) -> None:
+        if now_us - self._keys_us >= KEYS_US:
+            self._keys_us = now_us
+            self._keys.refresh()
+
+    def _take(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
+        signed = self.keeper.read(message.signed, now_us)
+        newer = self.keeper.take(signed) if signed is not None else None
+        return [] if newer is None else _messages([newer])
+
+
+def _messages(signed: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
+    return [Checkpointed(one.checkpoint.cluster_id, encode(one)) for one in signed]

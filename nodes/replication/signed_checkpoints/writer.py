@@ -1,0 +1,79 @@
+"""Write checkpoints in a background thread, so that a hanging disk cannot block the event loop (R9)."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable
+from pathlib import Path
+from threading import Condition, Thread
+from typing import Final
+
+from es.log.signed_checkpoint import SignedCheckpoint
+from nodes.replication.signed_checkpoints import files as checkpoint_files
+
+APPENDED_MAX: Final = 256
+"""The maximum number of queued history records. Further ones are dropped and counted; `heads` is still updated."""
+
+
+class CheckpointWriter:
+    """Write the checkpoint files of one data directory. For a `heads` file, only the newest content is queued.
+
+    `failures` counts failed and dropped writes. They do not affect service, but leave less evidence for verification.
+    """
+
+    def __init__(self, data: Path) -> None:
+        self._data = data
+        self._changed = Condition()
+        self._appended: deque[SignedCheckpoint] = deque()
+        self._heads: dict[str, tuple[SignedCheckpoint, ...]] = {}
+        self._stopping = False
+        self.failures = 0
+        self._thread = Thread(target=self._run, name="checkpoint-writer", daemon=True)
+        self._thread.start()
+
+    def append(self, signed: SignedCheckpoint) -> None:
+        """Queue a checkpoint for the server's own history."""
+        with self._changed:
+            if len(self._appended) == APPENDED_MAX:
+                self.failures += 1
+                return
+            self._appended.append(signed)
+            self._changed.notify()
+
+    def keep(self, node: str, signed: Iterable[SignedCheckpoint]) -> None:
+        """Queue a replacement of the newest checkpoints of a configured node."""
+        with self._changed:
+            self._heads[node] = tuple(signed)
+            self._changed.notify()
+
+    def close(self, time_limit_s: float = 2.0) -> None:
+        """Write and flush the queued checkpoints, then stop the thread, waiting at most `time_limit_s`."""
+        with self._changed:
+            self._stopping = True
+            self._changed.notify()
+        self._thread.join(time_limit_s)
+
+    def _run(self) -> None:
+        stopping = False
+        while not stopping:
+            with self._changed:
+                self._changed.wait_for(lambda: self._appended or self._heads or self._stopping)
+                stopping = self._stopping
+                appended, self._appended = self._appended, deque()
+                heads, self._heads = self._heads, {}
+            try:
+                self._store(appended, heads, durable=stopping)
+            except OSError:
+                self.failures += 1
+
+    def _store(
+        self,
+        appended: Iterable[SignedCheckpoint],
+        heads: dict[str, tuple[SignedCheckpoint, ...]],
+        *,
+        durable: bool,
+    ) -> None:
+        for node, signed in heads.items():
+            checkpoint_files.replace(checkpoint_files.head_path(self._data, node), signed, durable=durable)
+        if records := b"".join(map(checkpoint_files.record, appended)):
+            checkpoint_files.append(checkpoint_files.history_path(self._data), records, durable=durable)

@@ -1,0 +1,53 @@
+"""Store the witness's register, which names the primary and the servers in sync.
+
+The file starts with a SHA-256 checksum and is replaced atomically.
+"""
+
+from __future__ import annotations
+
+import os
+from hashlib import sha256
+from pathlib import Path
+
+from es.codec import HASH_BYTES
+from es.durable_files import flush_directory
+from es.errors import LogDamaged, LogError, LogWriteFailed
+from es.file_descriptors import open_file
+
+RECORD_BYTES_MAX = 64 << 10
+
+
+def load(path: Path) -> bytes | None:
+    """Return the stored record, or None if there is no file. Raises LogDamaged if the checksum is wrong."""
+    try:
+        with path.open("rb") as file:
+            stored = file.read(RECORD_BYTES_MAX + 1)
+    except FileNotFoundError:
+        return None
+    checksum, record = stored[:HASH_BYTES], stored[HASH_BYTES:]
+    if len(stored) > RECORD_BYTES_MAX or sha256(record).digest() != checksum:
+        raise LogDamaged(f"{path} does not match its own checksum; the register cannot be trusted")
+    return record
+
+
+def create(path: Path, record: bytes) -> None:
+    """Write the first record. Raises LogError if the file already exists."""
+    if path.exists():
+        raise LogError(f"{path} already exists")
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    save(path, record)
+
+
+def save(path: Path, record: bytes) -> None:
+    """Replace the record durably. Raises LogWriteFailed, in which case the previous record remains valid."""
+    temporary = path.with_suffix(".new")
+    try:
+        descriptor = open_file(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(sha256(record).digest() + record)
+            file.flush()
+            os.fsync(file.fileno())
+        temporary.replace(path)
+        flush_directory(path.parent)
+    except OSError as error:
+        raise LogWriteFailed(f"could not write the register to {path}: {error.strerror}") from error

@@ -1,0 +1,73 @@
+"""Look up the details of a cluster's application (rooms or chat), importing its modules lazily."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from importlib import import_module
+from types import ModuleType
+from typing import TYPE_CHECKING
+
+from nodes.config.cluster import CHAT, ClusterConfig
+from nodes.keys.principals import Kinds, Principal
+
+if TYPE_CHECKING:
+    from es.log.snapshot import Projection
+    from nodes.replication.application import Application
+    from nodes.transport.authorization import RolePermissions
+
+_ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
+
+
+def kinds_of(config: ClusterConfig) -> Kinds:
+    """Return the kinds of principals that the cluster's application defines."""
+    if config.application == CHAT:
+        from nodes.chat.principals import KINDS as CHAT_KINDS
+
+        return CHAT_KINDS
+    from nodes.rooms.principals import KINDS
+
+    return KINDS
+
+
+def principals_of(config: ClusterConfig) -> Sequence[Principal]:
+    """Return the principals for which `aulario init` creates keys."""
+    owners: Sequence[Principal] = _cluster_keys(config).principals_of(config)
+    return owners
+
+
+def processes_of(config: ClusterConfig) -> Sequence[Principal]:
+    """Return the principals that are cluster processes."""
+    processes: Sequence[Principal] = _cluster_keys(config).processes_of(config)
+    return processes
+
+
+def projections_of(config: ClusterConfig) -> Sequence[Projection]:
+    """Return the projections that the cluster's servers snapshot, in their initial state."""
+    processes = import_module("nodes.chat.process" if config.application == CHAT else "nodes.rooms.server.process")
+    application: Application = processes.application(config, config.servers[0])
+    return application.projections()
+
+
+def roles_of(config: ClusterConfig) -> RolePermissions:
+    """Return the access rules that define which principals may connect to each listener."""
+    roles: RolePermissions = import_module(
+        "nodes.chat.permissions" if config.application == CHAT else "nodes.rooms.permissions"
+    ).ROLES
+    return roles
+
+
+def import_processes(config: ClusterConfig) -> None:
+    """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
+    modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
+    for module in ("ops.cluster.process_commands", "nodes.replication.witness", *modules):
+        import_module(module)
+
+
+def _cluster_keys(config: ClusterConfig) -> ModuleType:
+    if config.application == CHAT:
+        from nodes.chat import initial_principals as chat_keys
+
+        return chat_keys
+    from nodes.rooms import key_provisioning as rooms_keys
+
+    return rooms_keys

@@ -1,0 +1,268 @@
+"""`aulario engine`: populate the JetStream stream that stores a cluster's log, and run a test NATS server."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterable
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import click
+
+from es.codec import GENESIS_HASH, Batch, BatchBuilder
+from es.log.signed_checkpoint import Checkpoint, contradiction
+from es.replication import events
+from es.replication.messages import ENGINE
+from nodes.config.cluster import ClusterConfig, ConfigError
+from nodes.config.jetstream import JetStreamConfig
+from nodes.process.parent_death import die_with_parent
+from nodes.replication.datadir import is_engines
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
+from ops.cluster.directory import config_in_force, is_on_trial, trial_engine, write_whole
+from ops.cluster.status_polling import observe
+from ops.log.reader import committed, logs_here, logs_that_ran, opened, place_of
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.options import directory_option, parent_option
+from ops.terminal.output import count
+
+if TYPE_CHECKING:
+    from nodes.jetstream.stream import LogStream
+
+PROGRAM: Final = "nats-server"
+OLDEST: Final = (2, 12, 3)
+"""The minimum NATS server version. Older versions may lose acknowledged writes."""
+
+SERVE: Final = "engine-serve"
+"""The supervisor's name for the `aulario engine serve` process."""
+
+ANSWERS_WITHIN_S: Final = 20.0
+AGAIN_S: Final = 0.1
+BATCHES_AT_ONCE: Final = 64
+
+CONFIGURATION: Final = """\
+listen: "{place}"
+jetstream {{ store_dir: "{data}", sync_interval: always }}
+"""
+
+
+@click.group()
+def engine() -> None:
+    """Store the log in a NATS JetStream stream.
+
+    \b
+    Examples:
+      aulario engine fill --dir cluster
+      aulario engine serve --dir cluster
+    """
+
+
+@engine.command()
+@directory_option
+def fill(directory: Path) -> None:
+    """Create the stream configured in [engine], and append any events from the local servers' logs that it lacks.
+
+    Run this for a new cluster, for one that previously used a witness, or after losing the stream. If the servers are
+    on several machines, run it on the machine of the most recent primary.
+
+    \b
+    Example:
+      aulario engine fill --dir cluster
+    """
+    config = config_in_force(directory.absolute())
+    if config.engine is None:
+        raise ConfigError("engine", "is missing: this cluster stores its log on its servers, not in an engine")
+    for server in observe(config)["servers"]:
+        if server["in_sync"] and ENGINE.node not in server["in_sync"]:
+            raise CommandExit(f"server {server['name']} still runs without the engine: stop the whole cluster", REFUSED)
+    present, added = fill_stream(config, config.engine)
+    click.echo(f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added} added")
+
+
+@engine.command()
+@directory_option
+@parent_option
+def serve(directory: Path, parent: int | None) -> None:
+    """Run the NATS server of a cluster created by `aulario up --engine`. For testing only: it is not replicated.
+
+    \b
+    Example:
+      aulario engine serve --dir cluster
+    """
+    directory = directory.absolute()
+    config = config_in_force(directory)
+    if not is_on_trial(config):
+        raise ConfigError("engine", "does not point to a NATS server created by `aulario up --engine`")
+    if parent is not None:
+        die_with_parent(parent)
+    data = directory / "nats"
+    data.mkdir(exist_ok=True)
+    address = ":".join(map(str, _address(config)))
+    write_whole(data / "nats.conf", CONFIGURATION.format(place=address, data=data))
+    program = program_path()
+    os.execv(program, [program, "--config", str(data / "nats.conf")])
+
+
+def program_path() -> str:
+    """Return the path of `nats-server` in this Python environment or on PATH. Raise `CommandExit` if missing or too
+    old.
+    """
+    path = shutil.which(PROGRAM, path=Path(sys.executable).parent) or shutil.which(PROGRAM)
+    needed = f"install `{PROGRAM}` {'.'.join(map(str, OLDEST))} or newer from https://nats.io/download"
+    if path is None:
+        raise CommandExit(f"`{PROGRAM}` was not found on this host: {needed}", UNREACHABLE)
+    output = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout
+    version = re.findall(r"\d+", output)
+    if tuple(map(int, version[:3])) < OLDEST:
+        raise CommandExit(f"{path} is version {'.'.join(version[:3])}: {needed}", UNREACHABLE)
+    return path
+
+
+def why_silent(config: ClusterConfig) -> str | None:
+    """Return why the NATS server of `aulario up --engine` is not reachable yet, or None if it is."""
+    try:
+        socket.create_connection(_address(config), timeout=1.0).close()
+    except OSError as error:
+        return f"could not connect to {PROGRAM}: {error}"
+    return None
+
+
+def _address(config: ClusterConfig) -> tuple[str, int]:
+    """Return the host and port of the NATS server of `aulario up --engine`."""
+    host, _, port = trial_engine(config).urls[0].partition("//")[2].rpartition(":")
+    return host, int(port)
+
+
+# -- populating the stream
+
+
+def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, int]:
+    """Append missing batches to the stream, and return the numbers of batches already present and added.
+
+    May raise `CommandExit` or `LogError`.
+    """
+    local_logs = logs_that_ran(config, logs_here(config))
+    signed = [
+        checkpoint
+        for data in local_logs
+        for server in config.servers
+        for checkpoint in _stored_checkpoints(data, server.name)
+    ]
+    end, data = from_child(place_of(local_logs), lambda: max((_end_of(data, signed), data) for data in local_logs))
+    return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed)))
+
+
+class LogEnd(NamedTuple):
+    """The position of the last event in a log that may have been acknowledged to a client."""
+
+    epoch: int
+    seq: int
+
+
+def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
+    """Return a server's signed checkpoints stored in a data directory. All events up to them were committed."""
+    stored = read(head_path(data, server), HEADS_BYTES_MAX)
+    return [] if stored is None else [item.checkpoint for item in stored.signed]
+
+
+def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
+    """Return the position of the last event that may have been acknowledged to a client.
+
+    The stored commit position lags behind it, so in a log without an engine every event counts. In a local copy of an
+    engine's log, only events up to the last checkpoint count, because the engine may never have accepted later ones.
+    """
+    with opened(data) as log:
+        head_seq = log.head().seq
+        matching = (item.seq for item in signed if item.seq <= head_seq and contradiction(log, item) is None)
+        last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
+        return LogEnd(0, 0) if last is None else LogEnd(last.epoch, last.last_seq)
+
+
+async def _fill(
+    config: ClusterConfig, engine: JetStreamConfig, data: Path, end: LogEnd, signed: Iterable[Checkpoint]
+) -> tuple[int, int]:
+    stream, present = await _open_stream(engine)
+    try:
+        with opened(data) as log:
+            found = await stream.find(end.seq)
+            known = log.stamp_at(found.seq) if found.seq else None
+            if known is not None and (known.last_seq, known.hash) != (found.seq, found.hash):
+                problem = f"the history in stream {stream.name} diverges from the log in {data}"
+                raise CommandExit(f"{problem}: compare the logs", INTEGRITY)
+            if present > found.position:
+                return present, 0
+            for checkpoint in signed:
+                if (checkpoint.epoch, checkpoint.seq) > end:
+                    why = f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
+                    raise CommandExit(f"{why}: run this command on that server's machine", REFUSED)
+            missing = committed(log, found.seq + 1, end.seq) if end.seq else [first_batch(config)]
+            return present, await _append(stream, found.position, missing)
+    finally:
+        await stream.close()
+
+
+async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
+    """Connect to the stream, creating it if necessary, and return it with its length.
+
+    Raise `CommandExit` with the last NATS error on failure.
+    """
+    from nats.errors import Error as NatsError
+    from nats.js.errors import NotFoundError
+
+    from nodes.jetstream.stream import LogStream
+
+    errors = ["no connection"]
+
+    async def on_error(error: Exception) -> None:
+        errors.append(str(error))
+
+    stream = LogStream(engine, "fill", on_error)
+    try:
+        async with asyncio.timeout(ANSWERS_WITHIN_S):
+            await stream.connect()
+            while True:
+                try:
+                    return stream, await stream.length()
+                except NotFoundError:
+                    await stream.create()
+                except NatsError as error:  # a NATS cluster that is still starting has no leader
+                    await on_error(error)
+                    await asyncio.sleep(AGAIN_S)
+    except (TimeoutError, NatsError) as error:
+        await stream.close()
+        why = errors[-1] if isinstance(error, TimeoutError) else str(error)
+        raise CommandExit(f"could not open the stream at {' '.join(engine.urls)}: {why}", UNREACHABLE) from None
+
+
+def first_batch(config: ClusterConfig) -> Batch:
+    """Build the first batch of a new cluster's log.
+
+    Servers never write it themselves, because an empty stream could also be one that has lost its events.
+    """
+    batch = BatchBuilder(1, 1, GENESIS_HASH, time.time_ns() // 1_000)
+    in_sync = (config.preferred, ENGINE.node)
+    batch.add(events.APPLICATION, events.record(events.EpochStarted(config.preferred, in_sync, "start", 0, 0)))
+    return batch.seal()
+
+
+async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) -> int:
+    """Append batches after `position` and return their number.
+
+    The writes can be pipelined because no server is writing to the stream yet.
+    """
+    batches, added = iter(batches), 0
+    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
+        begin = position + added
+        appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))
+        if not all(appended):
+            raise CommandExit("another process is writing to the stream: stop it, and run this again", REFUSED)
+        added += len(chunk)
+    return added

@@ -1,0 +1,169 @@
+"""A program's current room schedule, as shown on its group's chat page: ongoing and upcoming classes first."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date, timedelta
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from ops.terminal.time_zone import local
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import times_in_words, weeks_in_words
+from ops.text.translations import Translations
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.name_matching import in_order
+from projections.rooms.queries.timetable import Meeting, week_of
+
+SHARE: Final = 10
+"""Reloading the meetings may take at most 1/SHARE of the elapsed time."""
+
+AT_ONCE: Final = 6
+"""Number of lines, including day headings, that are shown without expanding. This many fit on a phone."""
+
+
+class ScheduleLine(NamedTuple):
+    """One schedule line: times, rooms and section (`group`). `times` and `group` may be empty."""
+
+    times: str
+    rooms: str
+    group: str
+
+
+class ScheduleDay(NamedTuple):
+    """A day's heading, such as *Today*, and its schedule lines."""
+
+    name: str
+    lines: Sequence[ScheduleLine]
+
+
+class ProgramSchedule(NamedTuple):
+    """A program's schedule for display: `now` has the ongoing and next classes, `later` the collapsed remainder."""
+
+    term: str
+    now: Sequence[ScheduleDay]
+    later: Sequence[ScheduleDay]
+
+
+class ProgramScheduleCache:
+    """Cache every program's schedule, computed from the read model of `follower` without querying a server."""
+
+    def __init__(self, follower: LogFollower, plans: RoomMapBuilder, programs: Iterable[str]) -> None:
+        """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
+        self._history, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
+        self._meetings: Mapping[str, Sequence[Meeting]] = {}
+        self._read_seq = -1
+        self._read_again_s = 0.0
+        self._now = date.min, 0
+        self._cache: dict[tuple[str, str], ProgramSchedule | None] = {}
+
+    def of(self, group: str, say: Translations) -> ProgramSchedule | None:
+        """Return the localized schedule of the program that `group` is named after, or None if it is not a program.
+
+        The same object is returned until the schedule may have changed.
+        """
+        self._refresh()
+        key = group, say.language
+        if key not in self._cache:
+            self._cache[key] = self._build(group, say)
+        return self._cache[key]
+
+    def is_program(self, group: str) -> bool:
+        """Return whether a group is named after a program."""
+        return group in self._configured or group in self._history.programs.values()
+
+    def _build(self, group: str, say: Translations) -> ProgramSchedule | None:
+        if not self.is_program(group):
+            return None
+        return ProgramSchedule(
+            self._plans.usual, *_split_days(_from_now(self._meetings.get(group, ()), *self._now, say))
+        )
+
+    def _refresh(self) -> None:
+        moment = local(time.time_ns() // 1_000)
+        minute = 60 * moment.hour + moment.minute
+        now = moment.date(), minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
+        if now != self._now:
+            self._now = now
+            self._cache.clear()
+        now_s = time.monotonic()
+        if self._read_seq == self._history.seq or now_s < self._read_again_s:
+            return
+        self._read_seq = self._history.seq
+        term, found = self._plans.usual, defaultdict(list)
+        if term in self._history.terms and self._history.terms[term].closed_seq is None:
+            for meeting in week_of(self._history, term):
+                if not meeting.waits:
+                    found[meeting.program].append(meeting)
+        self._meetings = found
+        self._cache.clear()
+        self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
+
+
+def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Translations) -> Iterator[ScheduleDay]:
+    """Yield the days of the week that starts at `minute` today.
+
+    Rooms held all week follow the rest of today. Classes that have already ended today come last, as next week's.
+    """
+    by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
+    for meeting in meetings:
+        ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
+        by_day[len(DAYS) if ahead == 0 and meeting.end <= minute else ahead].append(meeting)
+    for ahead in (0, None, *range(1, len(DAYS) + 1)):
+        if ahead in by_day:
+            yield ScheduleDay(_heading(today, ahead, say), _lines(by_day[ahead], say))
+
+
+def _heading(today: date, ahead: int | None, say: Translations) -> str:
+    """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
+    if ahead is None:
+        return say("chat.rooms.all_week")
+    then = today + timedelta(ahead)
+    day = f"{say.table('days')[DAYS[then.weekday()]]} {then.day}"
+    return day.capitalize() if ahead else say("chat.rooms.today", day=day)
+
+
+def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
+    """Split the days into the first AT_ONCE lines and the rest."""
+    first, others, left = [], [], AT_ONCE
+    for name, lines in days:
+        count = max(0, left - 1)
+        if count:
+            first.append(ScheduleDay(name, lines[:count]))
+        if lines[count:]:
+            others.append(ScheduleDay(name, lines[count:]))
+        left -= 1 + len(lines)
+    return first, others
+
+
+def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
+    """Return one line per meeting time and section, listing all its rooms."""
+
+    def when(meeting: Meeting) -> tuple[int, int, str, int]:
+        return meeting.start, meeting.end, meeting.group, meeting.weeks
+
+    lines = []
+    for (start, end, group, weeks), together in groupby(sorted(meetings, key=when), when):
+        members = list(together)
+        times = "" if members[0].day is None else times_in_words(start, end)
+        if weeks:
+            times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
+        rooms = rooms_named([meeting.room for meeting in members])
+        lines.append(ScheduleLine(times, rooms, group and say("chat.rooms.group", group=group)))
+    return lines
+
+
+def rooms_named(rooms: Sequence[Room]) -> str:
+    """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
+    named = []
+    in_buildings = sorted(rooms, key=lambda room: (in_order(room.building), in_order(room.id)))
+    for building, members in groupby(in_buildings, lambda room: room.building):
+        ids = [room.id for room in members]
+        text = shortened(ids, TO) or ""
+        named.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
+    return ", ".join(named)

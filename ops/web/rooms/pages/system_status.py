@@ -1,0 +1,102 @@
+"""/sistema: the status of each process, including the active server and the number of log copies."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from markupsafe import Markup
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from ops.cluster.status_polling import in_sync, label
+from ops.text.translations import Translations, moment
+from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.server import page, texts_in
+
+
+class ProcessRow(NamedTuple):
+    """A table row for one process, or for several faculties in the same state.
+
+    Unknown values are None. `has_log` is true only for servers.
+    """
+
+    name: str
+    is_alive: bool
+    role: str
+    epoch: int | None
+    seq: int | None
+    lag: int | None
+    seen_us: int | None
+    has_log: bool = False
+
+
+def routes(follower: LogFollower, pulse: ClusterStatusCache) -> Sequence[BaseRoute]:
+    """Return the route of the system page."""
+
+    async def system(request: Request) -> Response:
+        observed, say = await pulse.observed(), texts_in(request)
+        rows = list(_rows(observed, say))
+        return page(
+            request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
+            summary=_summary(observed.answers["servers"], follower, say),
+        )  # fmt: skip
+
+    return [Route("/sistema", system)]
+
+
+def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, say: Translations) -> Markup:
+    """Return the headline that names the active server and the number of copies of each confirmation."""
+    active = [server for server in servers if server["active"]]
+    if len(active) != 1:
+        return say.html("system.nobody")
+    name, leader = active[0]["name"], follower.log.leader()
+    serves = say.html("system.serves", server=name)
+    if leader is not None and leader.name == name:
+        serves = say.html("system.serves_since", server=name, when=moment(leader.since_us))
+    return Markup(" ").join((serves, say.html("system.copies", count=len(active[0]["in_sync"]))))
+
+
+def _rows(observed: ClusterStatus, say: Translations) -> Iterator[ProcessRow]:
+    answers, seen_us = observed
+    servers = answers["servers"]
+    head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
+    copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
+    for node in servers:
+        role = "serves" if node["active"] else "copies" if node["name"] in copies else "catches_up"
+        role = role if node["alive"] else "silent"
+        lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
+        yield ProcessRow(
+            say("system.server", name=node["name"]), node["alive"], say(f"system.roles.{role}"),
+            node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
+        )  # fmt: skip
+    if witness := answers.get("witness"):
+        names = say("system.names", server=witness["primary"]) if witness["alive"] else say("system.roles.silent")
+        yield ProcessRow(
+            say("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
+        )
+    yield from _faculties(answers["faculties"], seen_us, say)
+
+
+def _faculties(
+    faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Translations
+) -> Iterator[ProcessRow]:
+    """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
+
+    def followed(faculty: Mapping[str, Any]) -> tuple[str, int]:
+        return faculty["follows"] or "", faculty["epoch"] or 0
+
+    alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed)
+    for (server, epoch), group in groupby(alive, key=followed):
+        labels = [label(faculty) for faculty in group]
+        role = say("system.follow", server=server) if server else say("system.follow_nobody")
+        seen = min(seen_us[name] for name in labels)
+        yield ProcessRow(say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, seen)
+    for faculty in faculties:
+        if not faculty["alive"]:
+            yield ProcessRow(
+                faculty["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(faculty))
+            )

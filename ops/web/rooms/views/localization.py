@@ -1,0 +1,190 @@
+"""Localize the cluster's refusals, import diagnostics and log events.
+
+A refusal is translated from the code and values of its `DetailedReason`. Older servers do not send them and older
+faculties do not forward them; in that case they are recovered from the English text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import Any, Final
+from urllib.parse import urlencode
+
+from starlette.datastructures import FormData
+from starlette.responses import RedirectResponse, Response
+
+from nodes.imports.columns import PASSED, Column
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.rooms.wire.schema import Res
+from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
+from ops.text.requests import rooms_in_words
+from ops.text.room_ranges import TO, shortened
+from ops.text.times import hours_in_words
+from ops.text.translations import Translations
+from ops.web.rooms.live.log_follower import LogFollower
+from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Result
+from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+from projections.rooms.queries.event_log import LogEvent
+
+ENGLISH: Final = "en"
+_OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
+_LEGACY_PATTERNS: Final = {
+    ReasonCode.NO_OTHER_ROOM: (
+        r"no other room(?: with .+)? is free(?: at (?P<hours>.+?)(?: in weeks (?P<weeks>.+?))?)?"
+        r" for (?P<program>.+) instead of (?P<room>.+)"
+    ),
+    ReasonCode.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
+    ReasonCode.ROOM_MUST_STAY: (
+        rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?"
+    ),
+    ReasonCode.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
+    ReasonCode.TOO_FEW_SEATS: (
+        r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
+    ),
+}
+
+SHOWN_LINES: Final = 5
+
+KINDS: Final = {
+    "proposed": ("Reserved",),
+    "denied": ("Denied",),
+    "answered": ("Confirmed", "Rejected", "Expired"),
+    "released": ("Released",),
+    "terms": ("CatalogAdopted", "TermOpened", "TermRelisted", "Corrected", "TermClosed"),
+    "names": ("FacultyRegistered", "ProgramRegistered"),
+    "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
+}
+"""The event types that each filter of the log page selects."""
+
+
+def in_words(reason: str | None, say: Translations) -> str:
+    """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
+    if reason is None or say.language == ENGLISH:
+        return reason or ""
+    if isinstance(reason, DetailedReason):
+        return _translate(reason.code, reason.values, say)
+    for code, pattern in _LEGACY_PATTERNS.items():
+        if match := re.fullmatch(pattern, reason):
+            return _translate(code, _legacy_values(match), say)
+    return ""
+
+
+def _legacy_values(match: re.Match[str]) -> ReasonValues:
+    """Return the values that a current server would have sent with the matched text."""
+    values: dict[str, Any] = match.groupdict()
+    for name in values.keys() & {"hours", "weeks", "labels"}:
+        values[name] = values[name].split(", ") if values[name] else []
+    for name in values.keys() & {"seats", "largest"}:
+        values[name] = int(values[name])
+    return values
+
+
+def _translate(code: str, values: ReasonValues, say: Translations) -> str:
+    """Return the message for a reason code, or "" if the code is unknown or its values are unusable."""
+    match code, values:
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
+            return say("details.no_other", program=program, room=room)
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
+            with suppress(ValueError):
+                when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), say)
+                return say("details.no_other_then", program=program, room=room, when=when)
+        case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
+            return say("details.not_free", room=room, program=program)
+        case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
+            return say("details.must_stay", room=room, program=program)
+        case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
+            shown = [*labels, "…"] if values.get("more") else labels
+            return say("details.no_label", label=label, labels=", ".join(shown))
+        case ReasonCode.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
+            return say("details.too_small", seats=seats, most=largest)
+    return ""
+
+
+def refused_at(here: str, answer: Res | None, say: Translations) -> Response:
+    """Redirect to the form at `here` with the refusal in the query string. `answer` is None if no reply has arrived."""
+    query = {"rechazo": ""}
+    if answer is not None:
+        query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
+    return RedirectResponse(f"{here}{'&' if '?' in here else '?'}{urlencode(query)}", 303)
+
+
+def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
+    """Return a translated message for each note or error."""
+    return [_translate_diagnostic(remark, say) for remark in remarks]
+
+
+def refused(invalid: InvalidImportFile, say: Translations) -> str:
+    """Return the translated reason why a file could not be imported."""
+    return _translate_diagnostic(invalid.remark, say)
+
+
+def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
+    """Return the title of each imported column and the translated name of the field that it holds."""
+    known = say.table("lists.holds")
+    return [
+        (column.title or str(number), column.label or known.get(column.holds, say("lists.passed")))
+        for number, column in enumerate(columns, 1)
+        if column.holds != PASSED
+    ]
+
+
+def sheets_in(form: FormData) -> Sequence[str]:
+    """Return the worksheet names entered in the form, one per line."""
+    return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
+
+
+def why_halted(sending: BulkSubmission, say: Translations) -> Sequence[str]:
+    """Return the translated reasons why an import paused before sending its remaining requests."""
+    if sending.takes_whole_week:
+        return [say("wishes.whole_week")]
+    return [
+        say("wishes.other", line=wish.line, program=wish.program, got=_rooms(got, say), shown=_rooms(shown, say))
+        for wish, shown, got in sending.others
+    ] or [say("wishes.silent")]
+
+
+def _rooms(result: Result | Res, say: Translations) -> str:
+    return shortened(rooms_now(result), TO) or say("wishes.nothing")
+
+
+def _translate_diagnostic(remark: Diagnostic, say: Translations) -> str:
+    known = say.table("lists.holds")
+    a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
+    sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)
+    if remark.lines:
+        lines = ", ".join(map(str, remark.lines[:SHOWN_LINES])) + ("…" if len(remark.lines) > SHOWN_LINES else "")
+        sentence = say("lists.lines", count=len(remark.lines), lines=lines, sentence=sentence)
+    return sentence if remark.sheet is None else say("lists.sheet", sheet=remark.sheet, sentence=sentence)
+
+
+def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
+    """Describe an event in one sentence. Events of other applications are described only by their type."""
+    story = None if event.request is None else follower.requests.story(event.request)
+    if story is not None:
+        given = rooms_in_words(say, len(story.classrooms) + len(story.mobile), len(story.labs))
+        asked = rooms_in_words(say, story.asked_classrooms, story.asked_labs)
+        when = f" ({hours_in_words(story.hours, say)})" if story.hours else ""
+        program = f"{story.called}{when}"
+        return say(f"log.what.{event.type}", program=program, faculty=story.faculty, given=given, asked=asked)
+    fields = {name: value for name, value in event.body.items() if value is not None}
+    if event.type == "EpochStarted":
+        return say(f"log.epochs.{fields['cause']}", server=fields["primary"])
+    if event.type == "InSyncChanged":
+        return say("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
+    if event.type == "AlertRaised" and fields["code"] in say.table("log.alerts"):
+        return say(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
+    if event.type in say.table("log.what"):
+        return say(f"log.what.{event.type}", **fields)
+    return say("log.other", type=event.type)
+
+
+def who(actor: str, follower: LogFollower, say: Translations) -> str:
+    """Return the display name of an event's actor: a faculty, an operator or the cluster."""
+    kind, _, name = actor.partition(":")
+    if kind == "faculty":
+        return follower.chronicle.faculties[int(name)]
+    if kind != "operator":
+        return say("log.cluster")
+    return f"{say('people.operator')} ({name})" if name else say("people.operator")

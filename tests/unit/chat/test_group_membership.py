@@ -1,0 +1,132 @@
+"""Groups and users: what is refused, what is no news, and that every user always is in a group."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from es.machine import Accepted, ReadResult, Refused
+from nodes.chat.subscriptions import SubscriptionHub
+from projections.chat import group_membership
+from projections.chat.checker import check_registry
+from projections.chat.events import EpochBegun, GroupCreated, GroupDestroyed, Joined, Left, Record, UserCreated
+from projections.chat.group_membership import (
+    BeginEpoch,
+    Confirm,
+    CreateGroup,
+    CreateUser,
+    DestroyGroup,
+    DestroyUser,
+    GroupRegistry,
+    Join,
+    Leave,
+    RegistryAnswer,
+    RegistryCommand,
+    Request,
+)
+from tests.unit.chat.founded import batch_of
+
+
+def do(machine: GroupRegistry, request: Request) -> RegistryAnswer:
+    """Decide a request, and record what it causes."""
+    decision = machine.decide(RegistryCommand("operator:local", request), 0)
+    if isinstance(decision, Accepted):
+        for event in decision.events:
+            machine.evolve(event, 1, 0)
+    outcome = decision.answer
+    assert isinstance(outcome, RegistryAnswer)
+    return outcome
+
+
+@pytest.fixture
+def two_groups() -> GroupRegistry:
+    """`ana` is in `one`; `two` is empty."""
+    machine = GroupRegistry()
+    for request in (CreateGroup("one"), CreateGroup("two"), CreateUser("ana", ("one",))):
+        assert do(machine, request).code == "OK"
+    return machine
+
+
+@pytest.mark.parametrize(
+    ("request_", "code"),
+    [
+        (Leave("ana", "one"), "LAST_GROUP"),
+        (DestroyGroup("one"), "LAST_GROUP"),
+        (CreateUser("luis", ()), "LAST_GROUP"),
+        (CreateUser("luis", ("three",)), "UNKNOWN_GROUP"),
+        (CreateUser("ana", ("two",)), "EXISTS"),
+        (Join("luis", "one"), "UNKNOWN_USER"),
+        (Join("ana", "three"), "UNKNOWN_GROUP"),
+    ],
+)
+def test_what_cannot_be_is_refused(two_groups: GroupRegistry, request_: Request, code: str) -> None:
+    decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)
+    assert isinstance(decision, Refused)
+    assert decision.answer.code == code
+    assert decision.answer.reason
+
+
+@pytest.mark.parametrize(
+    "request_",
+    [CreateGroup("one"), DestroyGroup("three"), CreateUser("ana", ("one",)), DestroyUser("luis"), Join("ana", "one"),
+     Leave("ana", "two")],
+)  # fmt: skip
+def test_what_is_so_already_is_ok_and_no_event(two_groups: GroupRegistry, request_: Request) -> None:
+    assert two_groups.decide(RegistryCommand("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
+
+
+def test_a_lock_service_has_one_epoch_however_often_it_asks() -> None:
+    machine = GroupRegistry()
+    assert [do(machine, BeginEpoch(life)).epoch for life in ("a", "a", "b", "a", "b")] == [1, 1, 2, 1, 2]
+    assert do(machine, Confirm()).epoch == 2
+
+
+def test_bounds(two_groups: GroupRegistry, monkeypatch: pytest.MonkeyPatch) -> None:
+    for bound in ("GROUPS_MAX", "USERS_MAX", "GROUPS_OF_USER_MAX"):
+        monkeypatch.setattr(group_membership, bound, 1)
+    for request in (CreateGroup("three"), CreateUser("luis", ("one",)), Join("ana", "two")):
+        assert do(two_groups, request).code == "FULL"
+
+
+def random_request(drawn: random.Random) -> Request:
+    group, user = f"group {drawn.randrange(8)}", f"user-{drawn.randrange(8)}"
+    kind = drawn.choice([CreateGroup, CreateGroup, DestroyGroup, CreateUser, DestroyUser, Join, Leave])
+    if kind in (CreateGroup, DestroyGroup):
+        return kind(group)
+    if kind is CreateUser:
+        return CreateUser(user, (group,))
+    return DestroyUser(user) if kind is DestroyUser else kind(user, group)
+
+
+def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
+    """The hub follows the log; the checker, written apart, finds every user in a group."""
+    drawn, machine, hub = random.Random(17), GroupRegistry(), SubscriptionHub[str]()
+    batches = []
+    for _ in range(1_000):
+        decision = machine.decide(RegistryCommand("operator:local", random_request(drawn)), 0)
+        if not isinstance(decision, Accepted):
+            continue
+        records = [event.body for event in decision.events]
+        batches.append(batch_of(records, len(batches) + 1, batches[-1].hash if batches else bytes(32)))
+        hub.follow(batches[-1:])
+        machine.evolve(decision.events[0], 1, 0)
+        assert hub.topics.keys() == machine.groups.keys()
+    assert len(batches) > 200
+    assert hub.registry.to_plain() == machine.to_plain()
+    assert [*check_registry(batches)] == []
+
+
+@pytest.mark.parametrize(
+    ("records", "sentence"),
+    [
+        ([GroupCreated("one"), GroupCreated("one")], "group 'one' was created twice"),
+        ([UserCreated("ana", ("one",))], "there is no group 'one'"),
+        ([GroupCreated("one"), UserCreated("ana", ("one",)), Left("ana", "one")], "ana is in no group"),
+        ([GroupCreated("one"), UserCreated("ana", ("one",)), GroupDestroyed("one")], "ana is in no group"),
+        ([GroupCreated("one"), UserCreated("ana", ("one",)), Joined("ana", "two")], "there is no group 'two'"),
+        ([EpochBegun(1, "a"), EpochBegun(3, "b")], "lock service epoch 3 does not directly follow epoch 1"),
+    ],
+)
+def test_the_checker_finds_what_may_not_be(records: list[Record], sentence: str) -> None:
+    assert [one.sentence for one in check_registry([batch_of(records)])] == [sentence]

@@ -1,0 +1,28 @@
+"""Too many open pages of the messenger."""
+
+from __future__ import annotations
+
+import pytest
+
+from nodes.keys.principals import Principal
+from ops.web.chat import open_page_limit
+from ops.web.chat.open_page_limit import PAGES_MAX, OpenPageLimiter
+
+ANA, EVA, LUIS = (Principal("user", name) for name in ("ana", "eva", "luis"))
+
+
+def test_who_is_in_stays_in(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert PAGES_MAX == 1_000
+    monkeypatch.setattr(open_page_limit, "PAGES_MAX", 2)
+    pages = OpenPageLimiter()
+    assert pages.open(ANA)
+    assert pages.open(LUIS)
+    assert not pages.open(EVA)
+    assert pages.open(LUIS), "a second window"
+    pages.close(LUIS)
+    pages.close(ANA)
+    assert pages.open(EVA)
+    assert pages.open(ANA), "she has loaded her page anew"
+    pages.close(ANA)
+    monkeypatch.setattr(open_page_limit, "KEPT_S", 0.0)
+    assert not pages.open(ANA)

@@ -1,0 +1,144 @@
+"""What a program's group is told of its rooms: above its messages, and in a message when they change."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from nodes.config.cluster import one_host
+from ops.chat.bootstrap import ChatLocation
+from ops.text.translations import texts_of
+from ops.web.chat import program_schedule as module
+from ops.web.chat.program_schedule import ProgramScheduleCache, ScheduleDay
+from ops.web.chat.room_announcer import TOLD, RoomAnnouncer
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from projections.rooms.commands import Change, CloseTerm, Correct, Release
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.machine import RoomsMachine
+from tests.unit.rooms.driver import Driver
+
+ROOMS = [Room(f"A{number}", "classroom", "A", 45) for number in range(1, 5)] + [Room("203", "lab", "Ciencias", 20)]
+TERM = "2025-2"
+ANA = "operator:ana"
+
+
+@pytest.fixture
+def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, LogFollower, ProgramScheduleCache]:
+    monkeypatch.setattr(module, "SHARE", 0)
+    config = one_host(tmp_path, cluster_id="campus")
+    follower, driver = LogFollower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
+    driver.begin_epoch()
+    return driver, follower, ProgramScheduleCache(follower, RoomMapBuilder(follower, config), ["Arte"])
+
+
+def follow(driver: Driver, follower: LogFollower) -> None:
+    for batch in driver.batches:
+        if batch.first_seq > follower.chronicle.seq:
+            follower.chronicle.apply(batch)
+
+
+@pytest.fixture
+def now(campus: tuple[Driver, LogFollower, ProgramScheduleCache]) -> Callable[[str], Sequence[ScheduleDay] | None]:
+    """The days that a group's page shows at once."""
+
+    def look(group: str) -> Sequence[ScheduleDay] | None:
+        driver, follower, rooms = campus
+        follow(driver, follower)
+        shown = rooms.of(group, texts_of("en"))
+        return None if shown is None else shown.now
+
+    return look
+
+
+def test_a_program_has_the_rooms_that_it_has_now(
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], now: Callable[[str], Sequence[ScheduleDay] | None]
+) -> None:
+    driver = campus[0]
+    assert now("Avisos") is None
+    assert not campus[2].is_program("Avisos")
+    assert now("Arte") == []
+    driver.reserve("waits", 1, 0, program_id=3, program="Física")
+    assert now("Física") == [], "it is only proposed"
+    driver.allocate("t1", 3, 1)
+    assert now("Sistemas") == [("All week", [("", "A2–A4, 203 (Ciencias)", "")])]
+    driver.do(Correct("c1", TERM, ANA, "flood", ("A3",), (), (Change(1, "t1", "A3", ""),)))
+    assert now("Sistemas") == [("All week", [("", "A2 A4, 203 (Ciencias)", "")])]
+    driver.do(Release("t1", 1, "faculty:1", ""))
+    assert now("Sistemas") == []
+    driver.do(CloseTerm(TERM, ANA))
+    assert now("Sistemas") == []
+
+
+def test_the_present_class_comes_first(
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    driver, follower, rooms = campus
+    every_day = hours_of([f"{day} 08:00-09:50" for day in DAYS])
+    driver.allocate("t1", 2, 0, fit=Requirements(hours=every_day, group="02", weeks=weeks_of(["1-7"])))
+    driver.allocate("t2", 1, 0, fit=Requirements(hours=hours_of([f"{day} 07:00-08:00" for day in DAYS]), group="01"))
+    follow(driver, follower)
+
+    def days_at(hour: int, minute: int) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
+        monkeypatch.setattr(module, "local", lambda _: datetime(2025, 8, 4, hour, minute, tzinfo=UTC))
+        shown = rooms.of("Sistemas", texts_of("en"))
+        assert shown is not None
+        return shown.now, shown.later
+
+    first, second = ("7:00–8:00", "A1", "group 01"), ("8:00–9:50, weeks 1–7", "A1 A2", "group 02")
+    assert days_at(7, 59)[0] == [("Today, Monday 4", [first, second]), ("Tuesday 5", [first, second])]
+    now, later = days_at(8, 0)
+    assert now == [("Today, Monday 4", [second]), ("Tuesday 5", [first, second])]
+    names = ["Wednesday 6", "Thursday 7", "Friday 8", "Saturday 9", "Sunday 10", "Monday 11"]
+    assert [day.name for day in later] == names
+    assert later[-1].lines == [first]
+
+
+def test_a_group_reads_of_each_change_in_the_readers_language(
+    campus: tuple[Driver, LogFollower, ProgramScheduleCache], tmp_path: Path
+) -> None:
+    driver, follower, _ = campus
+    place = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
+    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, one_host(tmp_path, cluster_id="campus")), place)
+
+    def told(language: str = "en") -> Mapping[str, str]:
+        """What the groups read last."""
+        follow(driver, follower)
+        [event] = follower.log.events(types=TOLD, limit=1)
+        return announcer._messages(event, texts_of(language))
+
+    for group, hours in (("01", "MO 08:00-09:50"), ("02", "TU 08:00-09:50"), ("03", "WE 08:00-09:50")):
+        driver.allocate(group, 1, 0, fit=Requirements(hours=hours_of([hours]), group=group))
+    assert told() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
+    assert told("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
+    driver.allocate("t2", 1, 1, program_id=2, program="Arte")
+    assert told() == {"Arte": "Arte has A2, 203 (Ciencias), all week"}
+    driver.reserve("t3", 400, 0, program_id=2, program="Arte")
+    assert told() == {"Arte": "There were not enough rooms for Arte, all week"}
+    moved = (Change(1, group, "A1", "A4") for group in ("01", "02", "03"))
+    driver.do(Correct("c1", TERM, ANA, "flood", ("A1",), (), (*moved, Change(1, "t2", "A2", ""))))
+    assert told() == {
+        "Sistemas": "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood",
+        "Arte": "Arte: no longer A2\nReason: flood",
+    }
+    driver.do(Release("01", 1, ANA, "canceled"))
+    assert told() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50\nReason: canceled"}
+    driver.allocate("t4", 1, 0, term="2026-1", fit=Requirements(group="Algebra 01"))
+    assert told() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
+    driver.do(CloseTerm("2026-1", ANA))
+    assert told() == {"Avisos": "Term 2026-1 is over."}
+
+    asyncio.run(announcer._warm_translations())  # as after a start
+    for earlier, in_english in (
+        ("Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",
+         "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood"),
+        ("En el periodo 2026-1:\nSistemas 01 tiene A1, Lu 8:00–9:50",
+         "In term 2026-1:\nSistemas 01 has A1, Mon 8:00–9:50"),
+    ):
+        assert announcer.in_language(earlier, "en") == in_english

@@ -1,0 +1,181 @@
+"""Refusals carry a code and values from the decision to the page that translates them."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from nodes.rooms import wire
+from nodes.rooms.faculty.effects import AnswerProgram
+from nodes.rooms.server import worker_protocol
+from nodes.rooms.wire.fields import check_unknown
+from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
+from nodes.transport.encoding import DEPTH_MAX, Encoding
+from ops.text.translations import texts_of
+from ops.web.rooms.views.localization import in_words
+from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.machine import RoomsMachine
+from tests.unit.nodes.rooms.faculty.test_core import Faculty, only
+from tests.unit.rooms.driver import Driver, request
+
+REPOSITORY = next(path for path in Path(__file__).parents if (path / "pyproject.toml").exists())
+TERM, ANA = "2025-2", "operator:ana"
+SPANISH = texts_of("es")
+ROOMS = Room("A1", "classroom", "A", 60, ("piano",)), Room("A2", "classroom", "A", 40, ("proyector",))
+MONDAY = Requirements(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"]))
+NEW_FIELDS = {"motivo", "valores"}
+
+
+def move(transaction_id, room, to):
+    return Correct("c1", TERM, ANA, "flood", changes=(Change(1, transaction_id, room, to),))
+
+
+REFUSALS = [
+    (
+        request("t1", 1, 0, fit=Requirements(needs=("horno",))),
+        "UNKNOWN_LABEL", {"label": "horno", "labels": ["piano", "proyector"], "more": 0},
+        "Ninguna aula tiene horno; hay: piano, proyector.",
+    ),
+    (
+        request("t1", 1, 0, fit=Requirements(seats=90)),
+        "TOO_FEW_SEATS", {"seats": 90, "largest": 60},
+        "Ninguna tiene 90 puestos; la más grande tiene 60.",
+    ),
+    (move("hourly", "A2", "A1"), "ROOM_TAKEN", {"room": "A1", "program": "Medicina"}, "A1 es de Medicina."),
+    (
+        move("weekly", "A1", None),
+        "NO_OTHER_ROOM", {"program": "Medicina", "room": "A1", "hours": [], "weeks": []},
+        "No queda otra aula que sirva para Medicina en lugar de A1.",
+    ),
+    (
+        move("hourly", "A2", None),
+        "NO_OTHER_ROOM", {"program": "Física", "room": "A2", "hours": ["MO 08:00-09:50"], "weeks": ["1-7"]},
+        "No queda otra aula que sirva para Física en lugar de A2: Lu 8:00–9:50 (semanas 1–7).",
+    ),
+    (
+        OpenTerm("o1", TERM, ROOMS[1:], ANA),
+        "ROOM_MUST_STAY", {"room": "A1", "program": "Medicina"},
+        "A1 es de Medicina y debe seguir en la lista como está.",
+    ),
+]  # fmt: skip
+each_refusal = pytest.mark.parametrize(
+    ("command", "code", "values", "spanish"), REFUSALS, ids=[code for _, code, _, _ in REFUSALS]
+)
+
+
+def allocated(program="Medicina", rooms=ROOMS):
+    driver = Driver(RoomsMachine(Catalog.of(rooms)))
+    driver.allocate("weekly", 1, 0, program=program)
+    driver.allocate("hourly", 1, 0, program_id=2, program="Física", fit=MONDAY)
+    return driver
+
+
+def reply(driver, command):
+    return wire.res_of(driver.do(command), None)
+
+
+def received(payload):
+    [res] = wire.decode_answers(payload).messages
+    assert isinstance(res, Res)
+    return res
+
+
+@each_refusal
+def test_a_refusal_is_translated_from_its_code_and_values_whatever_its_text(command, code, values, spanish):
+    sent = json.loads(wire.encode(reply(allocated(), command), Encoding.JSON))
+    assert (sent["motivo"], sent["valores"]) == (code, values)
+    reworded = received(json.dumps(sent | {"reason": "reworded"}).encode())
+    assert in_words(reworded.reason, SPANISH) == spanish
+    assert in_words(reworded.reason, texts_of("en")) == "reworded"
+
+
+@each_refusal
+def test_a_reply_without_the_new_fields_is_translated_from_its_text(command, code, values, spanish):
+    sent = fields_of(reply(allocated(), command))
+    old = server_answer({name: value for name, value in sent.items() if name not in NEW_FIELDS})
+    assert type(old.reason) is str
+    assert in_words(old.reason, SPANISH) == spanish
+
+
+@each_refusal
+def test_a_repeated_request_gets_the_same_reply_even_from_a_restored_snapshot(command, code, values, spanish):
+    driver = allocated()
+    before = driver.machine.to_plain()
+    first = fields_of(reply(driver, command))
+    assert driver.machine.to_plain() == before
+    assert fields_of(reply(driver, command)) == first
+    driver.machine = driver.machine.fresh()
+    driver.machine.restore(before)
+    assert fields_of(reply(driver, command)) == first
+
+
+@each_refusal
+@pytest.mark.parametrize("encoding", Encoding)
+def test_a_worker_process_encodes_the_code_and_values(encoding, command, code, values, spanish):
+    job = worker_protocol.unpack(worker_protocol.pack([worker_protocol.tagged(reply(allocated(), command))]))
+    reason = received(worker_protocol.encode_job(encoding.value, job)).reason
+    assert (reason.code, reason.values) == (code, values)
+
+
+def test_every_reason_code_is_documented_with_its_values():
+    page = (REPOSITORY / "docs" / "clients.md").read_text(encoding="utf-8")
+    assert {code for _, code, _, _ in REFUSALS} == set(ReasonCode)
+    for _, code, values, _ in REFUSALS:
+        [row] = (line for line in page.splitlines() if line.startswith(f"| `{code}` |"))
+        assert [name for name in values if f"`{name}`" not in row.split("|")[4]] == []
+
+
+def test_a_faculty_forwards_the_code_and_values_to_a_repeated_request_too():
+    command, _, _, spanish = REFUSALS[0]
+    payload = wire.encode(reply(allocated(), command), Encoding.MSGPACK)
+    faculty = Faculty()
+    faculty.beat()
+    for _ in range(2):
+        faculty.ask()
+        [answer] = only(faculty.hear(received(payload)), AnswerProgram)
+        assert fields_of(answer.res).keys() >= NEW_FIELDS
+        assert in_words(answer.res.reason, SPANISH) == spanish
+
+
+def test_a_refusal_is_translated_although_its_english_text_is_truncated():
+    program = "M" * 200
+    res = received(wire.encode(reply(allocated(program), move("weekly", "A1", None)), Encoding.MSGPACK))
+    assert res.reason.endswith("…")
+    assert in_words(res.reason, SPANISH) == f"No queda otra aula que sirva para {program} en lugar de A1."
+
+
+def test_many_labels_are_cut_to_what_a_client_accepts_in_unknown_fields():
+    labels = [f"label-{number:04}" for number in range(300)]
+    rooms = [Room(f"R{number}", "classroom", "A", 30, (label,)) for number, label in enumerate(labels)]
+    res = reply(allocated(rooms=rooms), REFUSALS[0][0])
+    assert res.reason.values == {"label": "horno", "labels": labels[:20], "more": 280}
+    assert in_words(res.reason, SPANISH).endswith("label-0018, label-0019, ….")
+    check_unknown(fields_of(res), frozenset(), DEPTH_MAX)
+
+
+@pytest.mark.parametrize(
+    ("code", "values"),
+    [
+        ("ADDED_LATER", {"room": "A1"}),
+        ("ROOM_TAKEN", {"room": "A1"}),
+        ("NO_OTHER_ROOM", {"program": "P", "room": "A1", "hours": ["some day"], "weeks": []}),
+    ],
+)
+def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
+    res = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {"motivo": code, "valores": values})
+    assert (res.reason, in_words(res.reason, SPANISH)) == ("why", "")
+
+
+@pytest.mark.parametrize(
+    ("field", "value"),
+    [("motivo", 7), ("valores", []), ("valores", {"room": "x" * 201}), ("valores", {"hours": [1]}), ("reason", 7)],
+)
+def test_a_malformed_field_is_named(field, value):
+    found = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
+    assert isinstance(found, InvalidMessage)
+    assert found.field == field

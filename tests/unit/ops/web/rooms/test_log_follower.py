@@ -1,0 +1,170 @@
+"""The pages know what is committed in any log on this machine, whatever becomes of a log or of who reads it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, closing
+from multiprocessing import active_children
+from pathlib import Path
+
+import pytest
+
+from es.codec import Batch
+from es.log.base import LogWrite, NodeIdentity
+from es.log.lmdb_log import DATA_FILE, LmdbLog
+from nodes.config.cluster import ClusterConfig, one_host
+from nodes.replication.snapshots.files import SnapshotFiles
+from ops.web.rooms.live import log_follower as module
+from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.machine import RoomsMachine
+from tests.unit.rooms.driver import Driver
+from tests.waiting import WITHIN_S
+
+
+@pytest.fixture(autouse=True)
+def retried_soon(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "RETRY_S", 0.1)
+
+
+@pytest.fixture
+def config(tmp_path: Path) -> ClusterConfig:
+    return one_host(tmp_path, cluster_id="campus", faculties=1)
+
+
+def a_history(*transactions: str) -> Driver:
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    for name in transactions:
+        driver.allocate(name, 7, 2)
+    return driver
+
+
+def store(config: ClusterConfig, server: str, batches: list[Batch]) -> None:
+    """Add committed batches to a server's log."""
+    path = next(one.data for one in config.servers if one.name == server)
+    is_new = not (path / DATA_FILE).exists()
+    log = LmdbLog.create(path, NodeIdentity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
+    log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
+    log.close()
+
+
+@asynccontextmanager
+async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, list[HistoryUpdate]]]:
+    changes: list[HistoryUpdate] = []
+    follower = LogFollower(config)
+    await follower.start(changes.append)
+    try:
+        yield follower, changes
+    finally:
+        await follower.stop()
+    assert active_children() == []
+
+
+async def until(fact: Callable[[], object]) -> None:
+    deadline_s = time.monotonic() + WITHIN_S
+    while not fact():
+        assert time.monotonic() < deadline_s
+        await asyncio.sleep(0.02)
+
+
+def test_what_is_committed_in_either_log_comes_once(config: ClusterConfig) -> None:
+    driver = a_history("first")
+    store(config, "a", driver.batches)
+    store(config, "b", driver.batches[:2])
+
+    async def test() -> None:
+        async with following(config) as (follower, changes):
+            await until(lambda: follower.freshness().is_live)
+            before = len(driver.batches)
+            driver.allocate("second", 1, 0)
+            store(config, "b", driver.batches[2:])
+            await until(lambda: follower.requests.with_id("second"))
+            store(config, "a", driver.batches[before:])
+            await until(lambda: follower.freshness().seq == driver.batches[-1].last_seq)
+            assert [one.transaction_id for one in follower.requests.search()] == ["second", "first"]
+            assert follower.freshness()[2:] == (driver.batches[-1].last_seq,) * 2 + (None, {})
+            assert changes[-1].terms == {"2025-2"}
+            assert follower.requests.with_id("second")[0].number in changes[-1].requests
+            assert await follower.hash_of(driver.batches[-1].last_seq) == driver.batches[-1].hash.hex()
+            assert await follower.hash_of(driver.batches[-1].last_seq + 1) is None
+
+    asyncio.run(test())
+
+
+def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None:
+    driver = a_history("first")
+    store(config, "a", driver.batches)
+    data = config.server("a").data
+    with closing(LmdbLog.open(data, readonly=True)) as log:
+        SnapshotFiles(data, ()).write(RequestHistory.of(driver.batches), log, None)
+
+    async def test() -> None:
+        async with following(config) as (follower, changes):
+            assert follower.requests.with_id("first")
+            before = len(driver.batches)
+            driver.allocate("second", 1, 0)
+            store(config, "a", driver.batches[before:])
+            await until(lambda: follower.requests.with_id("second"))
+            assert changes[0].requests == {follower.requests.with_id("second")[0].number}
+
+    asyncio.run(test())
+
+
+def test_who_is_killed_reads_again_and_who_is_stopped_is_not_believed(config: ClusterConfig) -> None:
+    driver = a_history("first")
+    store(config, "a", driver.batches)
+
+    async def test() -> None:
+        async with following(config) as (follower, _):
+            await until(lambda: follower.freshness().is_live)
+            [child] = active_children()
+            assert child.pid is not None
+            os.kill(child.pid, signal.SIGSTOP)
+            await until(lambda: not follower.freshness().is_live)
+            os.kill(child.pid, signal.SIGKILL)
+            await until(lambda: "exit status 137" in follower.freshness().troubles.get("a", ""))
+            await until(lambda: follower.freshness().is_live)
+            assert follower.freshness().troubles == {}
+            driver.allocate("second", 1, 0)
+            store(config, "a", driver.batches[-2:])
+            await until(lambda: follower.requests.with_id("second"))
+
+    asyncio.run(test())
+
+
+def test_a_damaged_log_ends_nobody_but_its_own_reader(config: ClusterConfig) -> None:
+    driver = a_history("first", "second")
+    for server in "ab":
+        store(config, server, driver.batches)
+    with (config.servers[0].data / DATA_FILE).open("r+b") as data:
+        data.truncate(3 * 4096)
+
+    async def test() -> None:
+        async with following(config) as (follower, _):
+            await until(lambda: follower.freshness().is_live and "a" in follower.freshness().troubles)
+            assert "damaged" in follower.freshness().troubles["a"]
+            assert len(follower.requests.search()) == 2
+
+    asyncio.run(test())
+
+
+def test_logs_that_differ_are_not_mixed(config: ClusterConfig) -> None:
+    driver, other = a_history("first", "second"), a_history("first", "another", "third")
+    store(config, "a", driver.batches)
+
+    async def test() -> None:
+        async with following(config) as (follower, _):
+            await until(lambda: follower.freshness().is_live)
+            store(config, "b", other.batches)
+            await until(lambda: follower.freshness().differ_at_seq)
+            same = [one == two for one, two in zip(driver.batches, other.batches, strict=False)].index(False)
+            assert follower.freshness().differ_at_seq == other.batches[same].first_seq
+            assert [one.transaction_id for one in follower.requests.search()] == ["second", "first"]
+
+    asyncio.run(test())
