@@ -50,7 +50,7 @@ class LogEntry(NamedTuple):
 
 
 class BatchStamp(NamedTuple):
-    """The epoch, sequence range and hash of a batch, as needed to issue a receipt."""
+    """The epoch, sequence range and hash of a batch: enough to issue a client's receipt without its entries."""
 
     epoch: int
     first_seq: int
@@ -99,7 +99,7 @@ class BatchBuilder:
 
     @property
     def last_seq(self) -> int:
-        """Sequence number of the last entry added, or `first_seq` - 1 if the batch is empty."""
+        """The sequence number of the last entry added, or `first_seq` - 1 if the batch is empty."""
         return self.first_seq + len(self.entries) - 1
 
     def add(self, application: str, event: Sequence[Any]) -> LogEntry:
@@ -170,7 +170,10 @@ def decode_batch(data: bytes) -> Batch:
 
 
 def stamp_of(data: bytes) -> BatchStamp:
-    """Return the stamp of a trusted batch, decoding only its header. Raise `RemoteProtocolError` if malformed."""
+    """Return the epoch, sequence range and hash of a trusted batch, decoding only its header.
+
+    Raise `RemoteProtocolError` if the header is malformed.
+    """
     epoch, first_seq, _, events = _header_of(data)
     return BatchStamp(epoch, first_seq, first_seq + events - 1, sha256(data).digest())
 
@@ -181,7 +184,7 @@ def prev_hash_of(data: bytes) -> bytes:
 
 
 def _header_of(data: bytes) -> tuple[int, int, bytes, int]:
-    """Return (epoch, first_seq, prev_hash, number of events)."""
+    """Decode only a batch's header and return (epoch, first_seq, prev_hash, number of events)."""
     unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=HEADER_BYTES_MAX)
     unpacker.feed(data[:HEADER_BYTES_MAX])
     try:
@@ -193,7 +196,7 @@ def _header_of(data: bytes) -> tuple[int, int, bytes, int]:
 
 
 def is_canonical(batch: Batch) -> bool:
-    """Return whether the batch contains only `Plain` data and its bytes are the canonical encoding of that data.
+    """Return whether the batch contains only plain data (no floats or maps), in its canonical encoding.
 
     Only log verification checks this. `decode_batch` skips it because batches built by a primary are always canonical.
     """

@@ -25,7 +25,7 @@ _limit_lock = Lock()
 
 
 def keep_reserve() -> int:
-    """Set the soft descriptor limit to the host's maximum minus `RESERVED`.
+    """Set the soft file descriptor limit to the host's maximum minus `RESERVED`.
 
     Return the number of descriptors available outside the reserve. It is below 1 if the host allows no more than the
     reserve.
@@ -37,7 +37,7 @@ def keep_reserve() -> int:
 
 
 def with_reserve(act: Callable[[], T]) -> T:
-    """Call `act` and return its result. If it fails with EMFILE, retry once with the soft limit raised."""
+    """Call `act` and return its result. If it runs out of file descriptors, retry with the soft limit raised."""
     try:
         return act()
     except OSError as error:
@@ -54,5 +54,5 @@ def with_reserve(act: Callable[[], T]) -> T:
 
 
 def open_file(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:
-    """Open a file like `os.open`, using the reserve if no other descriptor is free."""
+    """Open a file like `os.open`, using a reserved file descriptor if no other is free."""
     return with_reserve(lambda: os.open(path, flags, mode))

@@ -23,7 +23,7 @@ from es.errors import EsError
 
 
 class Event(NamedTuple):
-    """An application event, before the kernel assigns it a position in the log.
+    """An application event, before the kernel assigns it a sequence number.
 
     `body` is the application's own record, as a tuple of plain data (see `es.codec`).
     """
@@ -87,9 +87,10 @@ class Machine(Protocol):
         ...
 
     def decide(self, command: Any, now_us: int) -> Decision:
-        """Decide `command` at log time `now_us`, without changing the state.
+        """Return the decision on `command` at log time `now_us`: events, a read result or a refusal.
 
-        The kernel applies the returned events immediately, before they commit, so the next decision sees their effect.
+        This method must not change the state. The kernel applies the returned events immediately, before they commit,
+        so the next decision sees their effect.
         """
         ...
 

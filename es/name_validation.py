@@ -61,7 +61,7 @@ def name_fault(value: str) -> str | None:
 
 
 def _spelling_fault(value: str) -> str | None:
-    """Return the problem with a string that passes `str.isprintable`, or None if it has none."""
+    """Return why a printable string is still not a valid name, or None if it is valid."""
     if invisible := _INVISIBLE.search(value):
         return f"{NAME_RULE} ({_describe_char(invisible.group())} is not printable)"
     if category(value[0]).startswith("M"):

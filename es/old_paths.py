@@ -35,7 +35,7 @@ class OldPaths:
 
 
 class _MovedModuleLoader:
-    """Load a module for its old path without executing it a second time.
+    """Load a module under its old path without executing it a second time.
 
     The old path normally becomes an alias of the current module. A module that was split gets a namespace with the
     names of all its parts. A package gets a proxy, so that its submodules are looked up by their old paths too.
@@ -48,7 +48,7 @@ class _MovedModuleLoader:
         """Let Python create an empty module."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Fill `module`, or replace it in `sys.modules`, from which the import takes its result."""
+        """Populate `module` from the module's new location, or replace it in `sys.modules` with the moved module."""
         if module.__name__ in SPLIT:
             for part in (*SPLIT[module.__name__], self._new.name):
                 vars(module).update(vars(_import_with_old_names(part)))
@@ -100,6 +100,6 @@ class _OldNamesLoader(SourceFileLoader):
 
 
 def serve_old_paths() -> None:
-    """Install both finders in this process."""
+    """Install the import hooks that keep old module paths and old class names working in this process."""
     sys.meta_path.insert(0, OldNames())
     sys.meta_path.append(OldPaths())

@@ -1,1 +1,4 @@
-"""Replication through an external engine, such as NATS JetStream, that stores the log for all servers."""
+"""Replication through an external storage service, such as NATS JetStream, that keeps the log for all servers.
+
+This package calls that service the engine.
+"""

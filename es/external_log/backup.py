@@ -1,4 +1,4 @@
-"""The backup role when an external engine stores the log.
+"""The backup role when an external engine, such as NATS JetStream, stores the log.
 
 A backup reads new batches from the engine, detects that there is no primary, and restores committed batches that the
 engine has lost.
@@ -16,7 +16,7 @@ from es.replication.messages import ENGINE, Ack, Batches, Beacon, Fetch, Frame
 
 
 class ExternalLogBackup(BackupRole):
-    """A backup that fetches batches from the engine instead of from the primary.
+    """A backup that fetches batches from the external log service (the engine) instead of from the primary.
 
     Every event in the engine is committed, so each fetch starts at the local commit point. Every fetch is eventually
     answered, so none is retried.
@@ -27,10 +27,10 @@ class ExternalLogBackup(BackupRole):
         self._next_broadcast_us = now_us
 
     def tick(self, now_us: int) -> None:
-        """Fetch from the engine if this server is behind or beacons have stopped.
+        """Fetch from the external log if this server is behind or the primary's heartbeats (`Beacon`) have stopped.
 
-        While there are no beacons, also broadcast the local commit point. The engine may have lost committed events,
-        and no server may become primary without them.
+        While there are no heartbeats, also broadcast the local commit point. The external log may have lost committed
+        events, and no server may become primary without them.
         """
         node = self.node
         is_behind = self.matched is None or self.primary_head_seq > node.commit_seq
@@ -48,13 +48,13 @@ class ExternalLogBackup(BackupRole):
     def lacks_primary(self, now_us: int, patience_us: int) -> bool:
         """Return whether the primary has stepped down or has been silent for `patience_us`.
 
-        Call this after a reply from the engine. While a fetch is outstanding the answer is unknown, and False is
+        Call this after a reply from the external log. While a fetch is outstanding the answer is unknown, and False is
         returned.
         """
         return self._fetch_us is None and (self.is_left or self.silent_us(now_us) >= patience_us)
 
     def unanswered_us(self, now_us: int) -> int:
-        """Return how long the outstanding fetch has waited for the engine, or 0 if there is none."""
+        """Return how long the outstanding fetch from the external log has waited for a reply, or 0 if there is none."""
         return 0 if self._fetch_us is None else now_us - self._fetch_us
 
     def on_beacon(self, beacon: Beacon, now_us: int) -> None:
@@ -67,9 +67,9 @@ class ExternalLogBackup(BackupRole):
         self._note_caught_up(now_us)
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
-        """Store the batches that the engine returned for a fetch.
+        """Store the batches that the external log returned for a fetch.
 
-        `answer.after_seq` is the last batch boundary in the engine's log at or before the requested event.
+        `answer.after_seq` is the last batch boundary in the external log at or before the requested event.
         """
         node = self.node
         if self._fetch_us is None:
@@ -94,7 +94,7 @@ class ExternalLogBackup(BackupRole):
             self.level_us = now_us
 
     def _put_back(self, end_seq: int) -> None:
-        """Re-append the committed batches after `end_seq`, which the engine has lost.
+        """Append to the external log again the committed batches after `end_seq`, which it has lost.
 
         Other servers may do the same concurrently.
         """

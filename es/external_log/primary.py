@@ -1,4 +1,4 @@
-"""The primary role when an external engine stores the log."""
+"""The primary role when an external engine, such as NATS JetStream, stores the log."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from es.replication.primary import PendingRead, PrimaryRole
 
 
 class ExternalLogPrimary(PrimaryRole):
-    """A primary that commits a batch once both its own disk and the engine have stored it.
+    """A primary that commits a batch once both its own disk and the external log service (the engine) store it.
 
     The engine stores each batch on `engine_copies` disks. The first batch of an epoch is the server's claim to be
     primary. Until that batch commits, other servers may claim the same epoch.
@@ -26,7 +26,7 @@ class ExternalLogPrimary(PrimaryRole):
         super().__init__(node, now, cause, silence_us, promote_began_us)
 
     def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
-        """Submit a request, as `PrimaryRole.submit` does.
+        """Decide a request and add its events to the open batch, as `PrimaryRole.submit` does.
 
         There is no lease, and another server may have become primary. A read is therefore answered only after a batch
         that was sealed after the request has committed. If the open batch is empty, a ReadConfirmed event is added for
@@ -41,25 +41,28 @@ class ExternalLogPrimary(PrimaryRole):
         return refusal
 
     def may_read(self, now_us: int) -> bool:
-        """Return whether the role's first batch has committed. No lease is needed; see `submit`."""
+        """Return whether reads may be served, which is true once this primary's first batch has committed.
+
+        No lease is needed; see `submit`.
+        """
         return self.opened
 
     def copies_of(self, seq: int) -> int:
-        """Return the number of disks known to store event `seq`: this server's and the engine's."""
+        """Return the number of disks known to store event `seq`: this server's and those of the external log."""
         engine = self.peers.get(ENGINE)
         return 1 + (self._engine_copies if engine is not None and engine.durable_seq >= seq else 0)
 
     def _emit_beacon(self, now: ClockReading) -> None:
-        """Send a beacon, but only once this server's claim to the epoch has committed."""
+        """Send a heartbeat (`Beacon`), but only once this server's first batch of the epoch has committed."""
         if self.opened:
             super()._emit_beacon(now)
         else:
             self._next_beacon_us = now.boot_us + self.node.timing.beacon_us
 
     def _change_in_sync(self, now_us: int) -> None:
-        """Do nothing: the engine is always the only other in-sync member."""
+        """Do nothing: the in-sync set never changes, because commits always wait for the external log alone."""
 
     def _seek_heir(self, now: ClockReading) -> None:
-        """Allow the handover once idle. Any server can take over, as it reads missing events from the engine."""
+        """Allow the handover once idle: any server can take over, as it reads missing events from the external log."""
         if self.leaves and self._is_quiet:
             self.heir = ENGINE.node

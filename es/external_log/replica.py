@@ -46,11 +46,11 @@ FORGOTTEN: Final = (
 
 
 class ExternalLogReplica(Replica):
-    """A replica that uses an engine, instead of a witness and backups, for commits and failover.
+    """A replica that relies on an external log service (the engine) instead of a witness and backups.
 
     If several servers detect that there is no primary, the one with the lowest `rank` tries to take over first.
-    `copies` is the number of disks on which the engine stores an acknowledged batch. The shell sets `trouble` to the
-    reason why the engine is not responding, or to None.
+    `copies` is the number of disks on which the engine stores an acknowledged batch. The server process sets `trouble`
+    to the reason why the engine is not responding, or to None.
     """
 
     _follows_by = ExternalLogBackup
@@ -80,13 +80,14 @@ class ExternalLogReplica(Replica):
 
     @property
     def has_engine(self) -> bool:
-        """Whether the engine is responding."""
+        """Whether the external log service (the engine) is responding."""
         return self.trouble is None
 
     def is_in_sync(self, now: ClockReading) -> bool:
         """Return whether this server is current enough to take over.
 
-        It may lag by less than `grace`, because it reads missing events from the engine before it becomes primary.
+        It may lag by less than the failover timeout (`grace`), because it reads missing events from the external log
+        before it becomes primary.
         """
         node = self.node
         return node.register is not None and not node.lagging and self.lag_us(now) < node.timing.grace_us
@@ -129,9 +130,9 @@ class ExternalLogReplica(Replica):
                 node.ignore("not for a data node")
 
     def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
-        """Follow the beacon's sender, unless its epoch is stale.
+        """Become a backup of the server that sent this heartbeat (`Beacon`), unless its epoch is stale.
 
-        Only an established primary sends beacons. If this server has claimed the same epoch, its claim has failed.
+        Only an established primary sends heartbeats. If this server has claimed the same epoch, its claim has failed.
         """
         node, register = self.node, beacon.register
         if register.epoch < max(node.epoch, node.chain.head.epoch):
@@ -177,7 +178,7 @@ class ExternalLogReplica(Replica):
         self._open(now)
 
     def _adopt(self, register: Register, now: ClockReading) -> None:
-        """Adopt `register`, even if the current one has the same epoch: that one may be from a failed claim."""
+        """Adopt the membership record `register`, even of the current epoch: ours may stem from a failed takeover."""
         self.node.register = None
         self.node.adopt(register, now.boot_us)
 
@@ -202,4 +203,4 @@ class ExternalLogReplica(Replica):
         """Do nothing: there is no witness to send heartbeats to."""
 
     def _seek(self, now: ClockReading) -> None:
-        """Do nothing: takeover starts in `_on_batches`, since only the engine can show that there is no primary."""
+        """Do nothing: takeover starts in `_on_batches`, since only the external log shows that there is no primary."""

@@ -30,8 +30,8 @@ EMPTY = LogHead(0, 0, GENESIS_HASH, 0)
 class NodeIdentity:
     """The cluster and node that own a data directory.
 
-    `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new one, so the witness's
-    register no longer recognizes it as the same member.
+    `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new one, so the cluster no
+    longer treats it as the same member.
     """
 
     cluster_id: str
@@ -94,7 +94,10 @@ class EventLog(ABC):
         """
 
     def stamp_at(self, seq: int) -> BatchStamp | None:
-        """Return the stamp of the batch that contains `seq`. Implementations may avoid decoding the whole batch."""
+        """Return the epoch, sequence range and hash of the batch that contains event `seq`.
+
+        Implementations may avoid decoding the whole batch.
+        """
         batch = self.batch_at(seq)
         return None if batch is None else batch.stamp
 

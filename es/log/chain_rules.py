@@ -11,7 +11,7 @@ from es.log.base import EMPTY, LogHead, LogWrite
 
 
 def head_of(batch: Batch) -> LogHead:
-    """Return the head of a chain that ends with `batch`."""
+    """Return the `LogHead` (last sequence number, epoch, hash and time) of a log that ends with `batch`."""
     return LogHead(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
 
 

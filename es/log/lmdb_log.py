@@ -129,7 +129,7 @@ class LmdbLog(EventLog):
             raise
 
     def __init__(self, path: Path, environment: lmdb.Environment, lock: DirectoryLock | None) -> None:
-        """Use `create` or `open` instead. `lock` is None for a reader."""
+        """Initialize the log; call `create` or `open` instead of this constructor. `lock` is None for a reader."""
         self._path = path
         self._environment = environment
         self._lock = lock
@@ -251,7 +251,7 @@ class LmdbLog(EventLog):
             self._identity = NodeIdentity(*(self._meta_value(txn, name).decode() for name in names))
 
     def _preallocate_map(self) -> None:
-        """Make the file cover the whole map durably, as `_grow` does. A killed writer may have left it unflushed."""
+        """Extend the data file durably to the size of the memory map. A killed writer may have left it unflushed."""
         data, map_bytes = self._path / DATA_FILE, self._environment.info()["map_size"]
         if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB sized the map for a last page that is missing
             raise self._damage("its file ends long before its last page")
@@ -283,7 +283,7 @@ class LmdbLog(EventLog):
             return int(self._meta_value(txn, _WRITES))
 
     def _head_at(self, truncate_after: int | None) -> LogHead:
-        """Return the head left by truncating after `truncate_after`, which must be a batch boundary."""
+        """Return the last position of the log after truncating at `truncate_after`, which must end a batch."""
         if truncate_after is None or truncate_after >= self._durable.head.seq:
             return self._durable.head
         if truncate_after == 0:
@@ -345,7 +345,7 @@ class LmdbLog(EventLog):
                 self._environment.set_mapsize(0)
 
     def _chunk(self, from_seq: int, after: Batch | None) -> Sequence[tuple[bytes, bytes]]:
-        """Return the next stored items, starting after the batch `after` or, if that is None, at `from_seq`.
+        """Read the next chunk of stored batches, starting after the batch `after` or, if that is None, at `from_seq`.
 
         The result is empty if a truncation has removed `after`.
         """
@@ -364,7 +364,10 @@ class LmdbLog(EventLog):
         return chunk
 
     def _seek_containing(self, cursor: lmdb.Cursor[bytes], seq: int) -> bool:
-        """Move to the batch that contains `seq`. Return False if `seq` is past the end; raise `LogDamaged` on a gap."""
+        """Move the cursor to the batch that contains event `seq`.
+
+        Return False if `seq` is past the end of the log. Raise `LogDamaged` if its batch is missing.
+        """
         if _seek(cursor, seq) and self._decode(*cursor.item()).last_seq >= seq:
             return True
         if cursor.last() and _first_seq(cursor.key()) > seq:
@@ -491,7 +494,7 @@ def _whole_pages(size_bytes: int) -> int:
 
 
 def _seek(cursor: lmdb.Cursor[bytes], seq: int) -> bool:
-    """Move to the last batch that starts at or before `seq`. Return False if there is none."""
+    """Move the cursor to the last batch that starts at or before event `seq`. Return False if there is none."""
     if cursor.set_range(_key.pack(seq)):
         return _first_seq(cursor.key()) == seq or cursor.prev()
     return cursor.last()

@@ -1,4 +1,4 @@
-"""Ed25519 signatures for a node's statements about its log.
+"""Ed25519 signatures for a node's checkpoints and snapshots.
 
 The data is prefixed with a `domain`, so a signature for one kind of data is never valid for another.
 """

@@ -1,4 +1,4 @@
-"""Signed checkpoints: a node's permanent statement that its log was committed up to a given position.
+"""Signed checkpoints: a node's permanent statement that its log was committed up to a given event.
 
     data      = [format, cluster_id, node, incarnation, epoch, seq, hash, ts_us]     canonical msgpack
     signature = Ed25519 of "es checkpoint" NUL data

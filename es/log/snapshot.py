@@ -34,7 +34,7 @@ class Projection(Protocol):
 
     @property
     def layout(self) -> str:
-        """The version of the format of `to_plain`. It must change when that format or the meaning of events does."""
+        """The snapshot format version. It must change when the output of `to_plain` or the meaning of events does."""
         ...
 
     seq: int
@@ -67,7 +67,7 @@ class Snapshot(NamedTuple):
 
 
 class SnapshotUnusable(Exception):
-    """A snapshot cannot be used. The message gives the reason and is meant to follow a colon."""
+    """A snapshot cannot be used. The message is the reason alone, which callers append to their own text."""
 
 
 def state_digest(projection: Projection) -> bytes:
@@ -146,7 +146,10 @@ def restore(projection: Projection, snapshot: Snapshot) -> None:
 
 
 def catch_up(projection: Projection, log: EventLog, until_seq: int) -> None:
-    """Apply the batches that end at or before `until_seq`. Raises LogDamaged or UnknownEvent."""
+    """Apply to the projection the log's next batches that end at or before `until_seq`.
+
+    Raise LogDamaged or UnknownEvent if a batch cannot be read or applied.
+    """
     for batch in log.batches(projection.seq + 1):
         if batch.last_seq > until_seq:
             return

@@ -64,7 +64,7 @@ class VerificationReport:
 
 
 def _ignore_progress(seq: int) -> None:
-    """Default progress callback."""
+    """Discard a progress update. This is the default `on_progress` callback."""
 
 
 def verify(
@@ -141,7 +141,7 @@ def verify_in_child(
 def _run(
     command: Sequence[str], silence_max_ms: int, on_progress: Callable[[int], None]
 ) -> subprocess.CompletedProcess[str] | None:
-    """Run the child to completion. Kill it and return None if it produces no output for `silence_max_ms`."""
+    """Run the verifier process to completion. Kill it and return None if it prints nothing for `silence_max_ms`."""
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as child:
         output_bytes = silent_ms = 0
         try:

@@ -60,7 +60,7 @@ class BackupRole:
     # -- frames and beacons
 
     def on_frame(self, frame: Frame, now_us: int) -> None:
-        """Append the frame's batch if it is next, buffer it if it arrived early, or ignore it otherwise (R2)."""
+        """Handle a batch streamed by the primary: append it if it is next, buffer it if early, or ignore it (R2)."""
         node = self.node
         batch = self._decoded(frame.batch)
         head = node.chain.head
@@ -120,7 +120,7 @@ class BackupRole:
         node.persist(now_us, batches, truncate_after)
 
     def on_beacon(self, beacon: Beacon, now_us: int) -> None:
-        """Record that the primary is alive, detect missing batches, and acknowledge the beacon.
+        """Handle the primary's heartbeat (`Beacon`): record that it is alive, detect missing batches and reply.
 
         A backup whose disk is stalled does not acknowledge, so that the primary removes it from the in-sync set (R3).
         """
@@ -151,7 +151,10 @@ class BackupRole:
         node.tell(register.primary.node, ack)
 
     def _pass_log_time(self, beacon: Beacon) -> None:
-        """Let an idle backup reach digest points: the beacon shows that the primary has sealed no further batch."""
+        """Advance log time from the primary's heartbeat, so that an idle backup still hashes its state on schedule.
+
+        This is safe only if the backup has applied every batch that the primary has written.
+        """
         if self.node.fold.seq == beacon.head_seq:
             self.node.pass_log_time(beacon.ts_us)
 
@@ -184,7 +187,10 @@ class BackupRole:
             node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable()))
 
     def _commit(self, now_us: int) -> None:
-        """Advance to the primary's commit point, but not past `matched`, and apply the committed batches."""
+        """Advance to the primary's commit point and apply the committed batches.
+
+        The commit point never passes `matched`, the last event known to equal the primary's.
+        """
         node = self.node
         if self.matched is not None:
             point = min(self._primary_commit, self.matched.seq)
@@ -283,7 +289,7 @@ class BackupRole:
     # -- time
 
     def tick(self, now_us: int) -> None:
-        """Fetch if a gap has lasted a beacon interval or a fetch has timed out, and apply committed batches."""
+        """Apply committed batches, and fetch missing ones if a gap has persisted or the last fetch has timed out."""
         node = self.node
         beacon_us = node.timing.beacon_us
         if self.primary is not None and node.promised == node.epoch:
@@ -300,9 +306,10 @@ class BackupRole:
         node.save_commit_if_idle(now_us)
 
     def silent_us(self, now_us: int) -> int:
-        """Return the time since the last beacon of this epoch.
+        """Return the time since the primary's last heartbeat (`Beacon`) in this epoch.
 
-        Once the primary has stepped down, the result is at least `grace`, even if delayed beacons still arrive.
+        Once the primary has stepped down, the result is at least the failover timeout (`grace`), even if delayed
+        heartbeats still arrive.
         """
         silent_us = now_us - self.heard_us
         return max(silent_us, self.node.timing.grace_us) if self.is_left else silent_us

@@ -12,7 +12,7 @@ from es.log.chain_rules import head_of
 
 
 class BatchChain:
-    """One view of the batches on disk and those that are still being written.
+    """A single view of a node's batches, both those on disk and those that are still being written.
 
     `head` is the end of the chain, including unfinished writes. `durable` is the end of the fsynced part; the owner
     advances it.
@@ -79,7 +79,7 @@ class BatchChain:
         return self.log.batch_at(seq)
 
     def stamp_at(self, seq: int) -> BatchStamp | None:
-        """Return the stamp (the summary used in receipts) of the committed batch that contains event `seq`."""
+        """Return the epoch, sequence range and hash of the committed batch that contains event `seq`."""
         if self._in_memory(seq):
             batch = self.batch_at(seq)
             return None if batch is None else batch.stamp

@@ -18,5 +18,5 @@ class ClockReading(NamedTuple):
     wall_us: int
 
     def next_beat_us(self, interval_us: int) -> int:
-        """Return the next boot time that is a multiple of `interval_us`, so that periodic tasks share one wake-up."""
+        """Return the next multiple of `interval_us` in µs since boot, so that periodic tasks share one wake-up."""
         return self.boot_us - self.boot_us % interval_us + interval_us

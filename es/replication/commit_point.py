@@ -1,4 +1,4 @@
-"""The commit rule (R1) as pure functions."""
+"""The commit rule (R1) as pure functions: which events are committed, and how many nodes store them."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from es.replication.messages import Member
 def commit_point(me: Member, durable_seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
     """Return the highest sequence number that the primary has fsynced and all required members have acknowledged.
 
-    `required` is the in-sync members plus the pending one. `acked` holds the acknowledgements of this epoch (R1); a
-    member that is missing from it counts as 0.
+    `required` is the in-sync members plus the one that is joining them, if any. `acked` holds the acknowledgements of
+    this epoch (R1); a member that is missing from it counts as 0.
     """
     return min([durable_seq, *(acked.get(member, 0) for member in required if member != me)])
 

@@ -1,4 +1,4 @@
-"""The role-independent state of a data node: its log, application state, register and pending effects."""
+"""The role-independent state of a server: its log, application state, membership record and pending effects."""
 
 from __future__ import annotations
 
@@ -89,17 +89,17 @@ class DataNode:
 
     @property
     def epoch(self) -> int:
-        """The epoch of the newest known register, or 0 if there is none."""
+        """The epoch of the newest cluster membership record (`Register`) known to this node, or 0 if it has none."""
         return self.register.epoch if self.register is not None else 0
 
     def swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
-        """Send the witness a compare-and-swap request to replace the current register."""
+        """Ask the witness to replace its membership record (`Register`), using compare-and-swap."""
         assert self.witness_said_us is not None, "a swap requires an earlier reply from the witness"
         said_us = self.witness_said_us
         self.tell_witness(CompareAndSwap(self.cluster_id, self.epoch, self.me, primary, in_sync, self.life, said_us))
 
     def tell(self, node: str, message: Message) -> None:
-        """Send a message to another data node, unless this node has announced its shutdown."""
+        """Send a message to another server, unless this one has announced its shutdown."""
         if not self.has_left:
             self.out.append(SendMessage(node, message))
 
@@ -151,7 +151,7 @@ class DataNode:
         return bool(self._persisting)
 
     def stalled(self, now_us: int) -> bool:
-        """Return whether a write has taken longer than `stall`. The node must then appear dead to its peers (R9)."""
+        """Return whether a disk write has exceeded the `stall` timeout. The node must then appear dead (R9)."""
         return bool(self._persisting) and now_us - self._persisting[0][1] > self.timing.stall_us
 
     def save_commit(self, now_us: int) -> None:
@@ -160,7 +160,7 @@ class DataNode:
             self.persist(now_us)
 
     def save_commit_if_idle(self, now_us: int) -> None:
-        """Persist the commit point if no write was requested for a beacon interval.
+        """Persist the commit point if no write was requested for one heartbeat interval (`beacon_us`).
 
         A busy log needs no extra write, because every write includes the commit point.
         """
@@ -170,7 +170,10 @@ class DataNode:
     # -- configuration
 
     def adopt(self, register: Register, now_us: int) -> None:
-        """Adopt and persist a register of a higher epoch (I3). It becomes durable before any later write."""
+        """Adopt and persist a membership record (`Register`) of a higher epoch (I3).
+
+        It becomes durable before any later write.
+        """
         assert register.epoch > self.epoch, "a new register must have a higher epoch (I3)"
         if register.primary != self.me and not self._is_continued_by(register):
             self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
@@ -181,7 +184,7 @@ class DataNode:
 
     @property
     def register_is_durable(self) -> bool:
-        """Whether the current register has been fsynced."""
+        """Whether the current membership record (`Register`) has been fsynced."""
         return self.is_durable(self._register_serial)
 
     def propose(self, in_sync: tuple[Member, ...], now_us: int) -> int:
@@ -195,7 +198,7 @@ class DataNode:
         return self.persist(now_us, records=((PROPOSED, proposed.pack()),))
 
     def _is_continued_by(self, register: Register) -> bool:
-        """Return whether `register` directly follows the current one and was requested by the same process run."""
+        """Return whether membership record `register` directly follows ours and comes from the same process run."""
         known = self.register
         return known is not None and (register.epoch, register.author) == (known.epoch + 1, known.author)
 
@@ -245,10 +248,10 @@ class DataNode:
         return self.fold.seq >= seq
 
     def pass_log_time(self, ts_us: int) -> None:
-        """Note that the state includes every batch before log time `ts_us`, and report a digest point if one passed.
+        """Record that every batch before log time `ts_us` is applied, and report a state digest if one is due.
 
-        The state must be at the end of a batch. A node that is catching up skips old points, because its peers no
-        longer have digests for them.
+        The state must be at the end of a batch. A node that is catching up skips old digests, because its peers no
+        longer have theirs to compare.
         """
         before_us, self._fold_time_us = self._fold_time_us, ts_us
         if self.on_digest_point is None or not before_us or not self.fold.seq:

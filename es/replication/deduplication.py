@@ -12,7 +12,7 @@ from es.codec import Plain
 
 
 class SessionTable:
-    """A map from transaction keys to results, grouped into scopes that are deleted as a whole.
+    """A map from transaction keys to results, in groups (scopes) that can each be deleted at once.
 
     Each key belongs to one scope and is unique across all scopes. The table enforces no size limit; the application
     must check its limits when it decides a command.
@@ -25,16 +25,16 @@ class SessionTable:
         self._values: dict[bytes, bytes] = {}
 
     def __len__(self) -> int:
-        """Return the number of sessions in all scopes."""
+        """Return the total number of stored results."""
         return len(self._values)
 
     def open_scope(self, scope: int) -> None:
-        """Create an empty scope. Its number must not have been used before."""
+        """Create an empty scope: a group of results that are deleted together. Its number must be new."""
         assert scope not in self._keys, f"scope {scope} is open already"
         self._keys[scope] = []
 
     def close_scope(self, scope: int) -> int:
-        """Delete a scope and its sessions, and return the number of sessions deleted."""
+        """Delete all results in the group `scope`, and return how many were deleted."""
         keys = self._keys.pop(scope)
         for key in keys:
             del self._values[key]
@@ -51,7 +51,7 @@ class SessionTable:
         self._values[key] = value
 
     def replace(self, key: bytes, value: bytes) -> None:
-        """Replace the value of an existing key, which stays in its scope."""
+        """Replace the result stored under an existing key, without moving it to another group (scope)."""
         assert key in self._values, "cannot replace the result of an unknown transaction"
         self._values[key] = value
 
@@ -63,7 +63,7 @@ class SessionTable:
         )
 
     def restore(self, plain: Any) -> None:
-        """Load the sessions returned by `to_plain`."""
+        """Load the stored results from data that `to_plain` returned."""
         for scope, sessions in plain:
             self._keys[scope] = [key for key, _ in sessions]
             self._values.update(sessions)

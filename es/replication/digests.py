@@ -1,4 +1,4 @@
-"""When servers hash their state, and how they compare the digests (I8).
+"""Schedule the hashing of each server's state, and compare the digests between servers (I8).
 
 A digest point is the state at a multiple of an interval of log time: the state after the last batch with an earlier
 timestamp. The log alone determines these points, so all servers choose the same ones without coordination. An idle
@@ -24,12 +24,12 @@ DIGESTS_KEPT: Final = 8
 
 
 def interval_us(seq: int) -> int:
-    """Return the log time between digest points for the state after event `seq`."""
+    """Return the interval between state digests, in µs of log time, for a log of `seq` events."""
     return SMALL_LOG_INTERVAL_US if seq < SMALL_LOG_EVENTS else INTERVAL_US
 
 
 class DigestComparison(NamedTuple):
-    """The digests of this server and of a peer at the same digest point."""
+    """The state hashes of this server and of a peer, taken at the same point in the log."""
 
     own: StateDigest
     peer: StateDigest
@@ -43,7 +43,7 @@ class DigestComparison(NamedTuple):
 class DigestComparer:
     """Keep the recent digests of all `servers`, and compare those of server `own` with each peer's.
 
-    Two digests are compared only if they have the same sequence number, batch hash and layout.
+    Two digests are compared only if they have the same sequence number, batch hash and snapshot format version.
     """
 
     def __init__(self, own: str, servers: Iterable[str]) -> None:
@@ -55,7 +55,7 @@ class DigestComparer:
         self.mismatches = 0
 
     def add(self, digest: StateDigest) -> None:
-        """Record a digest of any configured server and make the comparisons that it allows. Ignore a repeated one."""
+        """Record a server's state digest and compare it with those taken at the same point. Ignore a duplicate."""
         kept = self._digests[digest.node]
         kept[digest.point] = digest
         if len(kept) > DIGESTS_KEPT:
@@ -76,14 +76,13 @@ class DigestComparer:
             self.mismatches += not comparison.is_equal
 
     def differing(self) -> list[str]:
-        """Return the peers whose latest comparison differed."""
+        """Return the peers whose state differed from this server's in the latest comparison."""
         return sorted(peer for peer, comparison in self.latest.items() if not comparison.is_equal)
 
     def outliers(self) -> list[str]:
-        """Return the servers that differ from a majority of all servers; none if there is no such majority.
+        """Return the servers whose state digest differs from the majority's, or none if there is no majority.
 
-        The result may include this server. While digests of the newest point are still arriving, an earlier point
-        decides.
+        The result may include this server. While the newest digests are still arriving, earlier ones are used.
         """
         differing = self.differing()
         if not differing:

@@ -64,9 +64,9 @@ class ClientAnswer(NamedTuple):
 class SendAnswers:
     """Replies that are ready to be sent to clients.
 
-    For writes, `batch` is the newly committed batch that contains every answer's `seq`, and `sealed_us` is the boot
-    time at which it was sealed. For reads, `batch` is None and the shell must look up each `seq`. `copies` is the
-    number of nodes that currently store the data durably.
+    For writes, `batch` is the newly committed batch that contains every answer's `seq`, and `sealed_us` is when it was
+    sealed, in µs since boot. For reads, `batch` is None and the shell must look up each `seq`. `copies` is the number
+    of nodes that currently store the data durably.
     """
 
     batch: Batch | None

@@ -14,8 +14,9 @@ ACTOR = "es"
 class EpochStarted(NamedTuple):
     """The first event of every epoch.
 
-    `cause` is `start`, `failover`, `switchover`, `shrink` or `grow`. `silence_ms` is the time from the last beacon
-    until the new primary began to take over, and `promote_ms` is the time from then until its first batch (R5).
+    `cause` is `start`, `failover`, `switchover`, `shrink` or `grow`. `silence_ms` is the time from the previous
+    primary's last heartbeat until the new primary began to take over, and `promote_ms` is the time from then until its
+    first batch (R5).
     """
 
     primary: str
@@ -26,7 +27,7 @@ class EpochStarted(NamedTuple):
 
 
 class OutageExtended(NamedTuple):
-    """All deadlines were postponed by `by_us`, so that no hold expires because of a server outage (R13)."""
+    """Event: all deadlines were postponed by `by_us`, so that nothing expires because of a server outage (R13)."""
 
     by_us: int
 
@@ -46,7 +47,8 @@ class ClockAnomaly(NamedTuple):
 class ReadConfirmed(NamedTuple):
     """A no-op whose commit proves that the server was still primary when it received a read.
 
-    It is written only to logs stored by an engine (`es.external_log`), and only if the batch has no other event.
+    It is written only to logs stored by an external service (`es.external_log`), and only if the batch has no other
+    event.
     """
 
 

@@ -25,7 +25,7 @@ class Fold:
         self.seq = 0
 
     def fresh(self) -> Fold:
-        """Return a fold of the same applications in their initial state."""
+        """Return a new `Fold` with the same applications, each in its initial state."""
         return Fold(self.machines.values())
 
     @property

@@ -28,7 +28,7 @@ class LogClock:
         return self.anchor_ts_us + now.boot_us - self.anchor_boot_us
 
     def boot_us(self, ts_us: int) -> int:
-        """Return the boot time that corresponds to log time `ts_us`."""
+        """Convert log time `ts_us` to µs since boot."""
         return ts_us - self.anchor_ts_us + self.anchor_boot_us
 
     def jump_us(self, now: ClockReading) -> int:

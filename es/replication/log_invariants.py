@@ -32,7 +32,7 @@ def check_history(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
 
 
 class LogInvariantChecker:
-    """An incremental checker for the audit rules `chain` (I2) and `epoch` (I1, I3)."""
+    """Check batch by batch that the hash chain is unbroken (I2) and that the epochs are valid (I1, I3)."""
 
     def __init__(self) -> None:
         self._head = EMPTY

@@ -1,7 +1,7 @@
 """The messages between servers and the witness, and their wire encoding.
 
-In the docstrings, P is the primary, B a backup and W the witness. Sequence numbers count events. Times are microseconds
-of the sender's boot clock, except for the log time `ts_us`. Hashes are the SHA-256 of an encoded batch.
+Sequence numbers count events. Times are microseconds of the sender's boot clock, except for the log time `ts_us`.
+Hashes are the SHA-256 of an encoded batch.
 
 Each message is a msgpack array whose first element names its kind. `unpack` validates every field and raises
 RemoteProtocolError for invalid input.
@@ -34,7 +34,7 @@ Larger numbers are rejected, because they could leave no room for a successor.
 
 
 class Member(NamedTuple):
-    """A data node's name and incarnation, as listed in the register.
+    """A server's name and disk id (incarnation), as listed in the witness's membership record.
 
     The incarnation is an id chosen when the data directory is created, so a node with a wiped disk is a new member.
     """
@@ -63,13 +63,13 @@ class Register(NamedTuple):
     author: str = ""
 
     def pack(self) -> bytes:
-        """Return the encoded register, for storage and hashing."""
+        """Serialize this membership record for storage and hashing."""
         packed: bytes = _pack(self)
         return packed
 
 
 class Frame(NamedTuple):
-    """P → B: one batch, which may not be committed yet, and the primary's commit point. Only `batch` is stored."""
+    """Primary → backup: one batch, possibly uncommitted, and the primary's commit point. Only `batch` is stored."""
 
     cluster_id: str
     sender_epoch: int
@@ -78,7 +78,7 @@ class Frame(NamedTuple):
 
 
 class Beacon(NamedTuple):
-    """P → B: a periodic liveness message, sent on its own socket.
+    """Primary → backup: a periodic heartbeat, sent on its own socket.
 
     The sender is the primary of `register.epoch`, and its log ends at `head_seq`.
     """
@@ -92,7 +92,7 @@ class Beacon(NamedTuple):
 
 
 class Ack(NamedTuple):
-    """B → P: the backup has fsynced the log up to `durable_seq` in this epoch. `hash` is that of the last batch."""
+    """Backup → primary: the log is fsynced up to `durable_seq` in this epoch. `hash` is that of the last batch."""
 
     cluster_id: str
     epoch: int
@@ -102,9 +102,10 @@ class Ack(NamedTuple):
 
 
 class BeaconAck(NamedTuple):
-    """B → P: the backup received the beacon sent at `sent_us` (on P's clock), which renews the read lease (R7).
+    """Backup → primary: acknowledges the heartbeat (`Beacon`) sent at `sent_us`, renewing the read lease (R7).
 
-    It has fsynced the log up to `durable_seq` and applied it up to `applied_seq`.
+    `sent_us` is on the primary's clock. The backup has fsynced the log up to `durable_seq` and applied it up to
+    `applied_seq`.
     """
 
     cluster_id: str
@@ -117,7 +118,7 @@ class BeaconAck(NamedTuple):
 
 
 class Fetch(NamedTuple):
-    """B → P: a request for the batches after `after_seq`, where the backup's batch has the hash `hash`."""
+    """Backup → primary: request the batches after `after_seq`. `hash` is that of the backup's batch ending there."""
 
     cluster_id: str
     epoch: int
@@ -127,7 +128,7 @@ class Fetch(NamedTuple):
 
 
 class Batches(NamedTuple):
-    """P → B: the reply to Fetch if both logs match up to `after_seq` and `hash`. `batches` follow that point."""
+    """Primary → backup: the `batches` after `after_seq`, in reply to Fetch if both logs match up to there."""
 
     cluster_id: str
     epoch: int
@@ -139,7 +140,7 @@ class Batches(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """P → B: the reply to Fetch if the primary has no batch with `asked_hash` at the requested position.
+    """Primary → backup: the reply to Fetch if the primary's log has no batch with `asked_hash` at that position.
 
     `seq` and `hash` identify the primary's last batch boundary at or before that position.
     """
@@ -152,9 +153,9 @@ class Mismatch(NamedTuple):
 
 
 class RolledBack(NamedTuple):
-    """P → B: `member` acknowledged up to `seq` but has now fetched from an earlier position (R2).
+    """Primary → backup: `member` acknowledged events up to `seq` but has now fetched earlier ones (R2).
 
-    Unless the fetch was merely delayed, its disk has lost data, and it must not continue under this incarnation.
+    Unless the fetch was merely delayed, its disk has lost data, and it must not continue with this data directory.
     """
 
     cluster_id: str
@@ -164,7 +165,7 @@ class RolledBack(NamedTuple):
 
 
 class Checkpointed(NamedTuple):
-    """Any → any: a signed checkpoint (`es.log.signed_checkpoint`).
+    """Any node → any node: a signed checkpoint (`es.log.signed_checkpoint`).
 
     A node sends its own checkpoint to peers for safekeeping, and they send their stored copy back to it. The server and
     witness processes handle this message, not their pure cores.
@@ -175,8 +176,11 @@ class Checkpointed(NamedTuple):
 
 
 class StateDigest(NamedTuple):
-    """Server → server: `digest` is the hash of the state of `node` after the committed batch that ends at `seq` with
-    `hash` (es.replication.digests). The server process handles it, not the replica."""
+    """Server → server: a hash of the sender's state, used to detect divergence (`es.replication.digests`).
+
+    `digest` covers the state of `node` after the committed batch that ends at `seq` with `hash`. The server process
+    handles this message, not the replica.
+    """
 
     cluster_id: str
     node: str
@@ -192,14 +196,17 @@ class StateDigest(NamedTuple):
 
 
 class Outdated(NamedTuple):
-    """Any → the sender of a stale message: `epoch` is newer. This is only a hint; the receiver asks the witness."""
+    """The reply to a message from an old epoch, naming the newer `epoch`.
+
+    This is only a hint: the receiver confirms it with the witness.
+    """
 
     cluster_id: str
     epoch: int
 
 
 class Heartbeat(NamedTuple):
-    """Data node → W: the node is alive and its epoch is `epoch`. The reply is Registered."""
+    """Server → witness: the server is alive and its epoch is `epoch`. The reply is `Registered`."""
 
     cluster_id: str
     epoch: int
@@ -207,7 +214,7 @@ class Heartbeat(NamedTuple):
 
 
 class Prevote(NamedTuple):
-    """B → W: a request for permission to attempt a takeover as primary of `epoch` + 1."""
+    """Backup → witness: a request for permission to attempt a takeover as primary of `epoch` + 1."""
 
     cluster_id: str
     epoch: int
@@ -215,7 +222,7 @@ class Prevote(NamedTuple):
 
 
 class Granted(NamedTuple):
-    """W → B: the prevote is granted, because the witness has not heard from the primary of `epoch` either."""
+    """Witness → backup: the takeover may proceed, as the witness has not heard from the primary of `epoch` either."""
 
     cluster_id: str
     epoch: int
@@ -223,7 +230,7 @@ class Granted(NamedTuple):
 
 
 class CompareAndSwap(NamedTuple):
-    """Data node → W: a request to replace the register if its epoch is still `epoch`.
+    """Server → witness: a request to replace the membership record (`Register`) if its epoch is still `epoch`.
 
     `said_us` echoes the timestamp of the latest Registered that this process has received. The witness uses it to
     reject delayed requests (R16).
@@ -239,7 +246,7 @@ class CompareAndSwap(NamedTuple):
 
 
 class Leaving(NamedTuple):
-    """P → W, P → B or B → P: `member` is shutting down cleanly or handing over the primary role.
+    """Server → witness or peer: `member` is shutting down cleanly or handing over the primary role.
 
     It will neither lead nor acknowledge anything more in this epoch (R11, R12).
     """
@@ -250,7 +257,10 @@ class Leaving(NamedTuple):
 
 
 class Registered(NamedTuple):
-    """W → data node: the current register, at `said_us` on W's boot clock. This is the reply to every request."""
+    """Witness → server: the current membership record, sent in reply to every request.
+
+    `said_us` is the time of the reply, in µs since the witness's machine booted.
+    """
 
     register: Register
     said_us: int
@@ -394,7 +404,7 @@ def unpack(data: bytes) -> Message:
 
 
 def unpack_register(data: bytes) -> Register:
-    """Decode a stored register. Raise RemoteProtocolError if it is invalid."""
+    """Decode a stored membership record (`Register`). Raise RemoteProtocolError if it is invalid."""
     try:
         return _register(unpack_whole(data))
     except (ValueError, TypeError) as error:

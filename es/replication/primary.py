@@ -1,4 +1,4 @@
-"""The primary role: batching, commits, replies, beacons, the in-sync set and handover.
+"""The primary role: batching, commits, replies, heartbeats, the in-sync set and handover.
 
 It implements rules R1, R3, R4, R6b, R7 and R11-R13.
 
@@ -77,7 +77,10 @@ class PendingRead:
 
 @dataclass(slots=True)
 class PeerProgress:
-    """Another member's progress in this epoch. `beacon_us` is the send time of its last acknowledged beacon."""
+    """A backup's replication progress in this epoch, as known to the primary.
+
+    `beacon_us` is the send time of the last heartbeat that the backup acknowledged.
+    """
 
     durable_seq: int = 0
     applied_seq: int = 0
@@ -190,7 +193,10 @@ class PrimaryRole:
         return batch
 
     def _extend_deadlines(self, batch: BatchBuilder) -> None:
-        """Record any accumulated outage time. This must precede the expiries in the batch (R13)."""
+        """Log an event that postpones all deadlines by the accumulated outage time, if any.
+
+        It must precede the expiries in the batch (R13).
+        """
         if self._pending_extension_us:
             self._record_own(batch, OutageExtended(self._pending_extension_us))
             self._pending_extension_us = 0
@@ -244,7 +250,7 @@ class PrimaryRole:
 
     @property
     def required(self) -> set[Member]:
-        """The members that must store a batch durably before it commits: those in sync, and the pending one."""
+        """The members that must store a batch before it commits: those in sync, and the one joining them, if any."""
         assert self.node.register is not None
         required = set(self.node.register.in_sync)
         if self.pending is not None:
@@ -260,7 +266,7 @@ class PrimaryRole:
         return copies(self.node.me, seq, self._heard_beside_required(), self._acked())
 
     def _heard_beside_required(self) -> set[Member]:
-        """Return the required members, plus any other incarnations of their nodes seen in this epoch.
+        """Return the members that commits wait for, plus any other disks (incarnations) of their nodes in this epoch.
 
         The primary cannot tell which incarnation is a node's current disk, so the node counts as a copy only once all
         of them have acknowledged.
@@ -272,8 +278,9 @@ class PrimaryRole:
     def _advance(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).
 
-        Nothing commits until the current register is durable on this node. Otherwise, commits made under it could be
-        lost if the witness lost its copy (R10). Replies are released only here and in `_release_reads`.
+        Nothing commits until the current membership record (`Register`) is durable on this node. Otherwise, commits
+        made under it could be lost if the witness lost its copy (R10). Replies are released only here and in
+        `_release_reads`.
         """
         node = self.node
         acked = self._acked()
@@ -305,7 +312,7 @@ class PrimaryRole:
         self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
 
     def may_read(self, now_us: int) -> bool:
-        """Return whether reads are safe: this is the only required member, or all others' leases are valid (R7)."""
+        """Return whether reads are safe (R7): every backup that commits wait for, if any, has granted a valid lease."""
         if not self.opened:
             return False
         newest = now_us - self.node.timing.lease_us
@@ -319,8 +326,9 @@ class PrimaryRole:
     def _hear(self, member: Member) -> PeerProgress | None:
         """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
 
-        If a node uses a different incarnation from the in-sync one, its disk was replaced, since an older disk could
-        not know this epoch. Delayed messages from the replaced disk no longer count, because its copy is gone (R1).
+        If a node uses a different disk id (incarnation) from the in-sync one, its disk was replaced, since an older
+        disk could not know this epoch. Delayed messages from the replaced disk no longer count, because its copy is
+        gone (R1).
         """
         node = self.node
         assert node.register is not None
@@ -340,9 +348,10 @@ class PrimaryRole:
         return peer
 
     def _forget_oldest_of(self, node: str) -> None:
-        """Evict the oldest non-required incarnation of `node` if it is at its limit.
+        """Drop the oldest progress record of `node` that commits do not wait for, if it has too many records.
 
-        The limit is per node, so a node that invents incarnations cannot evict another node's records.
+        There is one record per disk id (incarnation). The limit is per node, so a node that invents ids cannot evict
+        another node's records.
         """
         extra = [member for member in self.peers if member.node == node and member not in self.required]
         if len(extra) >= DISKS_HEARD_MAX:
@@ -356,7 +365,7 @@ class PrimaryRole:
             self._advance(now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
-        """Record a member's progress and renew its lease, measured from the time the beacon was sent (R7)."""
+        """Record a backup's progress and renew the read lease, counted from when the heartbeat was sent (R7)."""
         if ack.sent_us > now.boot_us:
             self.node.ignore("acknowledged a beacon of the future")
             return
@@ -421,7 +430,7 @@ class PrimaryRole:
         return not self.flights and not self.reads and self.open_batch is None
 
     def _seek_heir(self, now: ClockReading) -> None:
-        """Once a handover has drained all requests, send a beacon to find a successor.
+        """Once a handover has drained all requests, send a heartbeat to find a backup that has the whole log.
 
         Earlier acknowledgements do not count, because the backup's disk may have lost data since.
         """
@@ -445,7 +454,7 @@ class PrimaryRole:
     # -- the in-sync set
 
     def _consider_pending(self, member: Member, now_us: int) -> None:
-        """Make `member` pending if it is responsive and nearly caught up (R4).
+        """Start adding `member` to the in-sync set, if it is responsive and nearly caught up (R4).
 
         Commits wait for it from now on, and it joins the in-sync set once it reaches the current head. The proposed set
         is persisted locally before it is sent to the witness (R10).
@@ -463,10 +472,10 @@ class PrimaryRole:
         self._proposed_serial = node.propose(members(*self.required), now_us)
 
     def _change_in_sync(self, now_us: int) -> None:
-        """Ask the witness to remove late members (R3) or to add the pending member once it has caught up (R4).
+        """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
 
-        Members that have shut down or had their disk replaced are removed without waiting for `shrink`. The request is
-        repeated, and the pending member stays pending, until this node learns of a higher epoch.
+        Members that have shut down or had their disk replaced are removed without waiting for the `shrink` timeout. The
+        request is repeated, and commits keep waiting for a joining member, until this node learns of a higher epoch.
         """
         node = self.node
         assert node.register is not None
@@ -496,7 +505,10 @@ class PrimaryRole:
         return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
 
     def on_register(self, register: Register, now: ClockReading) -> None:
-        """Start the next epoch after this node's compare-and-swap succeeded, keeping waiting requests (R6b)."""
+        """Start the next epoch after the witness accepted this primary's membership change (R6b).
+
+        Waiting requests are kept.
+        """
         node = self.node
         assert node.register is not None and register.author == node.life and register.epoch == node.epoch + 1
         cause = "grow" if set(register.in_sync) > set(node.register.in_sync) else "shrink"
@@ -533,7 +545,7 @@ class PrimaryRole:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _stalled_for(self, now_us: int) -> int:
-        """Return how long commits or this process have been stalled, or 0 if no longer than `stall`.
+        """Return how long commits or this process have been blocked, or 0 if within the `stall` timeout.
 
         Time that has already been added to the deadlines is not counted again.
         """
@@ -548,10 +560,10 @@ class PrimaryRole:
             self._stall_counted_us = now.boot_us
 
     def _emit_beacon(self, now: ClockReading) -> None:
-        """Send a beacon, unless the disk is stalled (R9).
+        """Send the backups a heartbeat (`Beacon`), unless the disk is stalled (R9).
 
-        Members cannot acknowledge beacons that were not sent, so a stall restarts their timeouts. Otherwise the primary
-        would remove the very backup that should take over (R3).
+        Members cannot acknowledge heartbeats that were not sent, so a stall restarts their timeouts. Otherwise the
+        primary would remove the very backup that should take over (R3).
         """
         node = self.node
         assert node.register is not None
@@ -568,7 +580,7 @@ class PrimaryRole:
         return deadline is not None and deadline <= self._ts(now) and self._may_expire(now.boot_us)
 
     def _may_expire(self, now_us: int) -> bool:
-        """Return whether a batch may be opened just for expiries.
+        """Return whether a batch may be opened only to log timer events, such as expired holds.
 
         The primary must be serving, and neither stalled nor handing over. No batch may be open or in flight: an open
         batch already includes the due expiries, and an extra batch would make the next request wait for two commits.
@@ -577,7 +589,7 @@ class PrimaryRole:
         return is_idle and not self.leaves and not self._stalled_for(now_us)
 
     def tick(self, now: ClockReading) -> None:
-        """Run timed work: expiries, beacons, in-sync set changes, and reads that were waiting for a lease."""
+        """Run timed work: expiries, heartbeats, in-sync set changes, and reads that were waiting for a lease."""
         self._wake(now)
         if self._expiry_due(now):
             self._open(now)
@@ -602,7 +614,7 @@ class PrimaryRole:
         self._ticked_us = now.boot_us
 
     def next_due_us(self, now_us: int) -> int:
-        """Return the boot time at which `tick` must next be called."""
+        """Return when `tick` must next be called, in µs since boot."""
         deadline = self.node.fold.next_deadline()
         if deadline is None or not self._may_expire(now_us):
             return self._next_beacon_us

@@ -1,4 +1,4 @@
-"""A data node's replication protocol as a pure state machine.
+"""A server's replication protocol as a pure state machine.
 
 The inputs are requests, messages, timer ticks and completed writes. The outputs are effects, which the shell (the
 surrounding I/O code) carries out:
@@ -10,8 +10,9 @@ surrounding I/O code) carries out:
     effects = replica.persisted(serial, now)                        # when a write is durable
     effects = replica.tick(now)                                     # no later than `deadline(now)`
 
-This module dispatches messages and implements leader election: adopting registers, promising an epoch and claiming it
-(R5, R6). The roles are defined in role_transitions.py, the primary in primary.py and the backup in backup.py.
+This module dispatches messages and implements leader election: adopting the witness's membership records (`Register`),
+promising an epoch and claiming it (R5, R6). The roles are defined in role_transitions.py, the primary in primary.py and
+the backup in backup.py.
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ COPY_MISSING: Final = (
 class PromotionAttempt(NamedTuple):
     """A node's latest attempt to become primary (R5).
 
-    `cause` is as in EpochStarted. `began_us` is the boot time at which the attempt began, and `silence_us` is how long
+    `cause` is as in EpochStarted. `began_us` is when the attempt began, in µs since boot, and `silence_us` is how long
     the previous primary had been silent by then.
     """
 
@@ -88,7 +89,7 @@ class Replica:
         now: ClockReading,
         begin: Callable[[], Fold] | None = None,
     ) -> None:
-        """Start as a backup. `begin` returns the initial application state, as in `DataNode`."""
+        """Start in the backup role. `begin` returns the initial application state, such as a restored snapshot."""
         self.node = DataNode(log, machines, timing, now, begin)
         self.role = Role.FOLLOWING
         self.leading: PrimaryRole | None = None
@@ -122,7 +123,7 @@ class Replica:
 
     @property
     def lag_events(self) -> int:
-        """The number of events by which this node trails the primary's last reported position; 0 on the primary."""
+        """The number of events by which this node trails the primary's last reported log end; 0 on the primary."""
         following = self.following
         return 0 if following is None else max(0, following.primary_head_seq - self.node.chain.head.seq)
 
@@ -133,7 +134,7 @@ class Replica:
 
     @property
     def has_engine(self) -> bool | None:
-        """Whether the external engine (`es.external_log`) is responding, or None if the cluster does not use one."""
+        """Whether the external log service (`es.external_log`) is responding, or None if the cluster uses none."""
         return None
 
     def is_in_sync(self, now: ClockReading) -> bool:
@@ -175,7 +176,7 @@ class Replica:
         return f"only what is in sync may lead, and that is {' and '.join(names)}: bring it back"
 
     def _missing_copy(self, now: ClockReading) -> str | None:
-        """Return an explanation if commits wait for a member that the unreachable witness cannot remove (R3)."""
+        """Return an explanation if commits are blocked because both a backup and the witness are unreachable (R3)."""
         node = self.node
         assert node.register is not None
         others = [member.node for member in node.register.in_sync if member != node.me]
@@ -186,7 +187,10 @@ class Replica:
 
     @property
     def _is_witness_silent(self) -> bool:
-        """Whether heartbeats have gone unanswered for `grace`. They are counted, so a process pause adds no time."""
+        """Whether the witness has left heartbeats unanswered for the failover timeout (`grace`).
+
+        Heartbeats are counted rather than timed, so a pause of this process does not count as silence.
+        """
         return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
     @property
@@ -199,7 +203,7 @@ class Replica:
         return self.role is not Role.HALTED and not self.node.stalled(now.boot_us)
 
     def deadline(self, now: ClockReading) -> int:
-        """Return the latest boot time (µs) at which `tick` must be called."""
+        """Return the latest time at which `tick` must be called, in µs since boot."""
         due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
         return now.boot_us if self.node.lagging or self._opening else due_us
 
@@ -224,7 +228,7 @@ class Replica:
         return self._effects() if self.node.out else []
 
     def persisted(self, serial: int, now: ClockReading) -> list[Effect]:
-        """Handle the completion of every `PersistWrite` effect up to `serial`."""
+        """Handle the completion of all requested disk writes (`PersistWrite`) up to number `serial`."""
         self.node.persisted(serial)
         if self.role is Role.PROMISING and serial >= self._promise_serial:
             self._claim("the promise is durable", now)
@@ -350,8 +354,8 @@ class Replica:
     def _follows(self, epoch: int, sender: str) -> BackupRole | None:
         """Return the backup role if a message from `sender` in `epoch` should be accepted, or None.
 
-        Only the current epoch's primary is accepted. Messages from an epoch below `promised` are ignored, including
-        replies to Fetch (R2).
+        Only the current epoch's primary is accepted. Messages from an epoch below the one that this node has promised
+        to follow are ignored, including replies to Fetch (R2).
         """
         if epoch < self.node.promised:
             self.node.ignore("stale epoch")
@@ -413,11 +417,11 @@ class Replica:
             self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
 
     def _believes(self, sender: str, now: ClockReading) -> bool:
-        """Return whether to accept the claim of `sender` to lead a newer epoch without asking the witness (R15).
+        """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
 
         This is allowed only while the witness is silent. A backup then trusts its current primary, or any node if that
-        primary is silent too. A node that its register names as primary always waits for the witness, without which no
-        other node can add it to the in-sync set.
+        primary is silent too. A node that its own membership record names as primary always waits for the witness,
+        without which no other node can add it to the in-sync set.
         """
         node, following = self.node, self.following
         if following is None or (node.register is not None and following.primary is None):
@@ -440,7 +444,7 @@ class Replica:
     def _hand_over(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
-        Cancel the handover if it has not completed within `lease`, or if no other member is in sync.
+        Cancel the handover if it has not completed within the read lease's duration, or if no other member is in sync.
         """
         leading, node = self.leading, self.node
         if leading is None or not leading.leaves:
@@ -454,7 +458,10 @@ class Replica:
             node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
     def _step_down(self, heir: str, now: ClockReading) -> None:
-        """Stop leading, then notify the successor. The order matters: it does not wait for leases to expire (R11)."""
+        """Stop acting as primary, then notify the successor.
+
+        The order matters, because the successor takes over without waiting for read leases to expire (R11).
+        """
         node = self.node
         self._move("the lead was handed over")
         self.leading = None
@@ -465,8 +472,8 @@ class Replica:
     def _awaits_heir(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
 
-        Meanwhile it sends no heartbeats, so the witness considers it silent. It may reclaim the primary role after
-        `grace`, unless it is shutting down: it would then exit as the only in-sync member.
+        Meanwhile it sends no heartbeats, so the witness considers it silent. It may reclaim the primary role after the
+        failover timeout (`grace`), unless it is shutting down: it would then exit as the only in-sync member.
         """
         node, following = self.node, self.following
         if self._left_epoch != node.epoch or (following is not None and following.primary is not None):
@@ -494,7 +501,10 @@ class Replica:
     # -- leader election
 
     def _beat_if_due(self, now: ClockReading) -> None:
-        """Send a heartbeat if one is due. Heartbeats share the beacons' wake-ups instead of having their own timer."""
+        """Send the witness a heartbeat if one is due.
+
+        It is aligned with the primary's heartbeats to its backups (`Beacon`), so that both share one wake-up.
+        """
         timing = self.node.timing
         if now.boot_us < self._next_heartbeat_us:
             return
@@ -505,7 +515,7 @@ class Replica:
             self._beat(now)
 
     def _beat(self, now: ClockReading) -> None:
-        """Send a heartbeat to the witness, which replies with the current register."""
+        """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
         if self.speaks(now):
             self.node.tell_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
 
@@ -532,7 +542,7 @@ class Replica:
             self._seek(now)
 
     def _learn(self, register: Register, now: ClockReading) -> None:
-        """Adopt `register` if it is newer, and switch to the role that it implies."""
+        """Adopt the membership record `register` if it is newer, and become primary or backup accordingly."""
         node = self.node
         if register.epoch <= node.epoch:
             return
@@ -597,9 +607,10 @@ class Replica:
         self._send_claim(now.boot_us)
 
     def _send_claim(self, now_us: int) -> None:
-        """Send the compare-and-swap that makes this node primary.
+        """Ask the witness to make this node primary, using compare-and-swap.
 
-        The request or its reply may be lost, so it is repeated every two beacon intervals until the epoch advances.
+        The request or its reply may be lost, so it is repeated every two heartbeat intervals (`beacon_us`) until the
+        epoch advances.
         """
         node = self.node
         if now_us - self._claim_sent_us >= 2 * node.timing.beacon_us:

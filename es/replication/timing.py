@@ -1,4 +1,4 @@
-"""The protocol's intervals and the constraints between them. Only the read lease (R7) affects safety."""
+"""The protocol's timeouts and intervals, and their constraints. Only the read lease (R7) affects safety."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ ORDERS = (
 
 @dataclass(slots=True, frozen=True)
 class Timing:
-    """The protocol's intervals in microseconds. Raises ValueError if they violate `ORDERS`."""
+    """The protocol's timeouts and intervals in µs. Raises ValueError if they violate a constraint in `ORDERS`."""
 
     beacon_us: int = 50_000
     lease_us: int = 300_000
@@ -57,7 +57,8 @@ class Timing:
     def heartbeat_us(self) -> int:
         """The interval between heartbeats to the witness.
 
-        It is two beacon intervals, or one if fewer than four heartbeats would otherwise fit in `grace`.
+        It is twice `beacon_us`, or just `beacon_us` if fewer than four heartbeats would otherwise fit in the failover
+        timeout (`grace_us`).
         """
         return self.beacon_us if 8 * self.beacon_us > self.grace_us else 2 * self.beacon_us
 

@@ -1,4 +1,4 @@
-"""The witness as a pure state machine: it stores the register and arbitrates failover.
+"""The witness as a pure state machine: it stores the membership record (register) and arbitrates failover.
 
 The register holds the epoch, the primary and the in-sync members. The witness stores no events.
 
@@ -46,7 +46,7 @@ WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
 
 @dataclass(slots=True, frozen=True)
 class SaveRegister:
-    """Store the register durably, replacing the old one."""
+    """Effect: store the witness's membership record (`Register`) durably, replacing the old one."""
 
     register: Register
 
@@ -63,9 +63,10 @@ WitnessEffect: TypeAlias = SaveRegister | SendReply | Halt
 
 
 class Witness:
-    """Answer the heartbeats, prevotes and compare-and-swap requests of the data nodes listed in `names`.
+    """Arbitrate failover: answer the heartbeats, takeover requests and membership changes of the servers in `names`.
 
-    If `register` is None, the witness has lost its state and ignores every message (R10).
+    `register` is the stored membership record. If it is None, the witness has lost its state and ignores every message
+    (R10).
     """
 
     def __init__(self, register: Register | None, timing: Timing, now_us: int, names: Collection[str]) -> None:
@@ -78,7 +79,7 @@ class Witness:
         self.changes = 0
 
     def step(self, message: Message, now_us: int) -> list[WitnessEffect]:
-        """Handle a message from a data node and return the effects. Every valid request gets the current register."""
+        """Handle a server's message and return the effects. Every valid request gets the current membership record."""
         register = self.register
         if register is None:
             return self._ignore("empty witness")
@@ -100,7 +101,7 @@ class Witness:
         return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
 
     def _hear(self, member: Member, now_us: int) -> None:
-        """Record when `member` was last seen. Only members in the register are tracked, which bounds the table."""
+        """Record when `member` was last seen. Only current cluster members are tracked, which bounds the table."""
         assert self.register is not None
         known = {self.register.primary, *self.register.in_sync}
         self.heard_us = {peer: at_us for peer, at_us in self.heard_us.items() if peer in known}
@@ -108,7 +109,7 @@ class Witness:
             self.heard_us[member] = now_us
 
     def _prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
-        """Grant the prevote if the sender is an in-sync backup and the primary has been silent for `grace` (R5)."""
+        """Permit a takeover if the sender is an in-sync backup and the primary has been silent for `grace_us` (R5)."""
         refusal: WitnessWhy | None = (
             "prevote for another epoch" if prevote.epoch != register.epoch
             else "prevote of a node not in sync" if prevote.member not in register.in_sync
@@ -121,12 +122,12 @@ class Witness:
         return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
     def _lives(self, primary: Member, now_us: int) -> bool:
-        """Return whether the primary may be alive. After a restart, the witness assumes so for `grace`."""
+        """Return whether the primary may be alive. A restarted witness assumes so for one failover timeout."""
         heard_us = max(self.started_us, self.heard_us.get(primary, self.started_us))
         return now_us - heard_us < self.timing.grace_us
 
     def _compare_and_swap(self, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
-        """Replace the register and increment its epoch, if the request is valid.
+        """Replace the membership record (`Register`) and increment its epoch, if the request is valid.
 
         The sender must be in sync and name itself as primary. The request must echo a witness timestamp less than
         `grace` old, because a delayed request could come from a node that has since lost its disk (R16). A backup may
@@ -162,7 +163,7 @@ class Witness:
 
 
 def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
-    """Return the Halt for a witness whose register is older than an epoch that a server knows (R17).
+    """Return the effect that halts a witness whose stored epoch is older than one that a server knows (R17).
 
     The witness stores each epoch before any node can learn of it, so its storage must have been rolled back. Continuing
     could grant the same epoch twice.
@@ -175,29 +176,29 @@ def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSw
 
 
 class KnownRegisters(NamedTuple):
-    """The registers stored on a data node's disk: the last one adopted, and the last one proposed to add a member."""
+    """The membership records on a server's disk: the last one adopted, and the last one proposed to add a member."""
 
     register: Register | None
     proposed: Register | None
 
 
 def known_by(log: EventLog) -> tuple[Member, KnownRegisters]:
-    """Return the member that owns `log`, and the registers stored in it."""
+    """Return the member that owns `log`, and the membership records (`Register`) stored in it."""
     records = (log.record(name) for name in (REGISTER, PROPOSED))
     known = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
     return Member(log.identity.node, log.identity.incarnation), known
 
 
 def newest_known(known: Iterable[KnownRegisters]) -> Register | None:
-    """Return the adopted register with the highest epoch among `known`, or None."""
+    """Return the adopted membership record with the highest epoch among `known`, or None."""
     registers = (disk.register for disk in known if disk.register is not None)
     return max(registers, key=lambda register: register.epoch, default=None)
 
 
 def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
-    """Return the members that could have replaced the newest known register (R10).
+    """Return the servers that could have replaced the newest known membership record (R10).
 
-    These are its in-sync members, plus those of any proposed register with a higher epoch.
+    These are its in-sync members, plus those of any proposed record with a higher epoch.
     """
     newest = newest_known(known)
     if newest is None:
@@ -207,7 +208,7 @@ def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
 
 
 def seeded(known: Collection[Register]) -> Register:
-    """Return the initial register for a witness that has lost its own (R10).
+    """Rebuild the membership record (register) for a witness that has lost its own (R10).
 
     `known` holds the data nodes' registers, and the witness's old one if available. It must include the register of
     every member in `may_have_changed`, which ensures that no node has acted on a newer one. The result starts a new

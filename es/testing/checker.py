@@ -1,7 +1,7 @@
-"""Check the replication invariants I1–I8 and R13 against node behavior and client observations.
+"""Check a simulated cluster against the replication invariants I1–I8 and rule R13 of docs/replication.md.
 
-Also checks that the log respects real-time order, and that rebuilding the witness's register from any set of disks
-loses no committed event (R10). I9 is checked by the application.
+Also checks that the log respects real-time order, and that rebuilding the witness's membership record from any set of
+disks loses no committed event (R10). I9 is checked by the application.
 
 The checker observes only effects, logs and replies. It raises at the first violation, which keeps the failing schedule
 as short as possible.
@@ -55,17 +55,17 @@ class InvariantChecker:
         self.promises: dict[int, bytes] = {}
 
     def on_promise(self, node: str, promised: int) -> None:
-        """Check that a node's promised epoch never drops below its durable promise, even across restarts (I3)."""
+        """Check that the lowest epoch a node will follow never drops below the value once stored on its disk (I3)."""
         floor = self.promised_of.get(node, 0)
         if promised < floor:
             raise InvariantViolation("I3", f"{node} follows epoch {promised} after it promised {floor}")
 
     def on_durable_promise(self, node: str, promised: int) -> None:
-        """Record that a node's promised epoch is durable."""
+        """Record that a node has durably promised never to follow an epoch below the given one."""
         self.promised_of[node] = max(promised, self.promised_of.get(node, 0))
 
     def forget_promise(self, node: str) -> None:
-        """Discard a node's recorded promise, because its disk was replaced or lost writes."""
+        """Forget the lowest epoch that a node promised to follow, because its disk was replaced or lost writes."""
         self.promised_of.pop(node, None)
 
     def on_repair(self, node: str, after_seq: int) -> None:
@@ -135,7 +135,10 @@ class InvariantChecker:
             raise InvariantViolation("wire", f"{node} received a malformed message from a peer")
 
     def on_end(self, logs: dict[str, EventLog], replicas: dict[str, Replica]) -> None:
-        """Check I4, I5, I7, I8 and R13 on the healed cluster at the end of a run."""
+        """Check the final logs: they are equal and valid, hold all acknowledged events and replay to the live state.
+
+        This covers I4, I5, I7, I8 and R13, and runs once the cluster has healed.
+        """
         histories = {name: [batch.data for batch in log.batches()] for name, log in logs.items()}
         first, *others = histories.values()
         if any(other != first for other in others):
@@ -201,7 +204,10 @@ class RequestSpan(NamedTuple):
 
 
 def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
-    """Return the spans whose `seq` is not above that of every span that ended before they began (I6), by start time."""
+    """Return the requests whose `seq` is not above that of every request that ended before they began (I6).
+
+    The result is sorted by start time.
+    """
     by_beginning = sorted(spans)
     by_end = sorted(by_beginning, key=lambda span: span.ended_us)
     highest_seq, ended, found = 0, 0, []
@@ -215,14 +221,17 @@ def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
 
 
 class RegisterRebuildChecker:
-    """Check R10 at every commit. The possible rebuilt registers are cached until a disk's stored records change."""
+    """Check at every commit that rebuilding a lost witness from the servers' disks would lose no event (R10).
+
+    The possible rebuilt membership records are cached until a disk's stored records change.
+    """
 
     def __init__(self) -> None:
         self._stored: list[tuple[str, bytes | None, bytes | None]] = []
         self._leaders: list[tuple[Member, Register]] = []
 
     def on_commit(self, disks: Sequence[SimulatedDisk], batch: Batch) -> None:
-        """Check that every server that could lead under a rebuilt register has the batch that just committed."""
+        """Check that every server that could become primary after a witness rebuild has the batch just committed."""
         intact = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
         stored = [(log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact.values()]
         if stored != self._stored:
@@ -236,7 +245,7 @@ class RegisterRebuildChecker:
 
 
 def _possible_leaders(known: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
-    """Return (member, source register) for each server that could lead after a rebuild from any subset of disks."""
+    """Return (member, source record) for each server that could lead after a witness rebuild from any set of disks."""
     leaders: list[tuple[Member, Register]] = []
     for size in range(1, len(known) + 1):
         for subset in combinations(known, size):

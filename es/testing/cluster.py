@@ -76,12 +76,12 @@ class Workload(Protocol):
         ...
 
     def check(self, cluster: SimulatedCluster) -> None:
-        """Check I9 and the application's other guarantees on the healed cluster."""
+        """Check the application's own invariants (I9) at the end of a run, once the cluster has healed."""
         ...
 
 
 class PendingRegisterWrite(NamedTuple):
-    """A register that the witness is writing to disk, and the time at which the write completes."""
+    """A membership record that the witness is writing to disk, and the time at which the write completes."""
 
     register: Register
     until_us: int
@@ -115,12 +115,12 @@ class SimulatedNode:
 
     @property
     def member(self) -> Member:
-        """The node's name and incarnation, as they appear in the register."""
+        """The node's name and disk id (incarnation), which identify it as a cluster member."""
         return Member(self.name, self.disk.log.identity.incarnation)
 
 
 class SimulatedCluster(SimulatedWorld):
-    """Run data nodes and a witness in a simulated `SimulatedWorld`.
+    """Run the servers and a witness on the virtual clock and network of a `SimulatedWorld`.
 
     A workload that simulates the servers' frontends replaces `on_answers` and `on_committed` when it starts.
     """
@@ -210,7 +210,7 @@ class SimulatedCluster(SimulatedWorld):
         self._carry_out(node, node.replica.step(self._over_the_wire(message), sender, self.clock(node.name)))
 
     def _over_the_wire(self, message: Message) -> Message:
-        """Return the message as received. One seed in `PACKED_EVERY` really encodes and decodes it."""
+        """Return the message as received. One in `PACKED_EVERY` runs encodes and decodes it, to test the codec."""
         if self.seed % PACKED_EVERY:
             return message
         arrived = unpack(pack(message))
@@ -224,7 +224,7 @@ class SimulatedCluster(SimulatedWorld):
             self.after(node.paused_until_us - self.now_us + self.between(0, 200), call, *arguments)
 
     def _ask_witness(self, _: str, message: Message) -> None:
-        """Deliver a message to the witness, delaying it while the witness is saving a register."""
+        """Deliver a message to the witness, delaying it while the witness is writing to its disk."""
         if self.witness is None:
             return
         if self._saving is not None:
@@ -431,11 +431,11 @@ class SimulatedCluster(SimulatedWorld):
     # -- cluster state
 
     def active(self) -> list[str]:
-        """Return the names of the nodes that consider themselves active."""
+        """Return the names of the nodes that consider themselves the serving primary."""
         return [name for name, node in self.nodes.items() if node.replica is not None and node.replica.active]
 
     def in_sync(self) -> bool:
-        """Return whether exactly one node is active and the register lists every node, with its current disk."""
+        """Return whether exactly one node is serving as primary and every node, with its current disk, is in sync."""
         all_in_sync = all(node.member in self.register.in_sync for node in self.nodes.values())
         return all_in_sync and len(self.active()) == 1
 

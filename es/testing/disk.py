@@ -69,7 +69,7 @@ class SimulatedDisk:
         self._reset()
 
     def replace(self) -> None:
-        """Replace the disk with an empty one that has a new incarnation."""
+        """Replace the disk with an empty one that has a new id (incarnation)."""
         self.replaced = (*self.replaced, *self._reported_durable())
         self.log = self._empty_log()
         self._reset()
@@ -111,7 +111,7 @@ class SimulatedDisk:
     # -- writes
 
     def write(self, write: LogWrite, now_us: int) -> None:
-        """Apply a write that will be reported as durable. A lying disk only caches it."""
+        """Apply a write that will be reported as durable. While `lie` is in effect, the write is only cached."""
         if now_us < self._lies_until_us:
             if self._flushed is None:
                 self._flushed = self.log.copy()
@@ -133,11 +133,11 @@ class SimulatedDisk:
 
     @property
     def at_risk(self) -> int:
-        """Number of writes that a power loss could undo: those in flight and those that a lying disk only cached."""
+        """The number of writes that a power loss could undo: those in flight and those falsely reported as durable."""
         return len(self._cached) + len(self.under_way)
 
     def lose_power(self, kept: int) -> None:
-        """Simulate a power loss that keeps only the first `kept` of the writes at risk."""
+        """Simulate a power loss that keeps only the first `kept` of the writes that are not yet really durable."""
         at_risk = [*self._cached, *(write for _, write in self.under_way)]
         if self._flushed is not None:
             if kept < len(self._cached):
@@ -149,7 +149,7 @@ class SimulatedDisk:
         self.under_way.clear()
 
     def reached_when_failed(self, reached: int) -> int:
-        """Return how many writes at risk survive a write failure: all cached ones, plus `reached` in-flight ones."""
+        """Return how many unflushed writes survive a write failure: all cached ones, plus `reached` in-flight ones."""
         return len(self._cached) + reached
 
     # -- failures

@@ -108,7 +108,7 @@ class FaultInjector:
 
     @property
     def due(self) -> int:
-        """Number of faults that were injected or skipped through `without`."""
+        """The number of faults so far: those injected plus those skipped because they are listed in `without`."""
         return len(self.struck) + self.left_out
 
     def _plan(self) -> None:
@@ -155,7 +155,7 @@ class FaultInjector:
         return self._draw.randint(10, max_ms) * 1000
 
     def _node(self) -> str:
-        """Pick a random node, with a bias toward the active one."""
+        """Pick a random node, with a bias toward the current primary."""
         active = self.cluster.active()
         return active[0] if active and self._draw.random() < 0.6 else self._draw.choice(sorted(self.cluster.nodes))
 
@@ -272,7 +272,7 @@ class FaultInjector:
         return self._handover_us() + down_us
 
     def _handover_us(self) -> int:
-        """Return the maximum duration of a handover, and block lying disks until then: they would lose data."""
+        """Return the maximum duration of a handover, and inject no false fsyncs until then: they would lose data."""
         timing = self.cluster.timing
         duration_us = timing.lease_us + timing.grace_us
         self._leaves_until_us = self.cluster.now_us + duration_us
@@ -283,7 +283,7 @@ class FaultInjector:
     def _lost_lease(self) -> int | None:
         """Isolate the primary from everyone but readers, so that only its lease prevents stale reads (R7).
 
-        Either cut it off from the witness and then from the backup, or drop its beacons until the backup claims the
+        Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
         next epoch and then let them through.
         """
         cluster, active = self.cluster, self.cluster.active()
@@ -306,7 +306,9 @@ class FaultInjector:
         return patience_us + alone_us
 
     def _beacon_to_claimant(self, name: str, until_us: int, alone_us: int) -> None:
-        """Wait until the backup claims, then deliver beacons but no witness replies, and finally cut the nodes apart.
+        """Wait for the backup to attempt a takeover, let the primary's heartbeats through, then partition the two.
+
+        The backup gets no replies from the witness meanwhile.
         """
         cluster, successor = self.cluster, PEER[name]
         replica = cluster.nodes[successor].replica
@@ -333,7 +335,7 @@ class FaultInjector:
     # -- long outages
 
     def _one_stays_down(self) -> int | None:
-        """Keep a node down until healing, unless the other node is not allowed to lead alone."""
+        """Keep a node down for the rest of the fault phase, unless the other node could not be primary alone."""
         cluster = self.cluster
         if not self._is_calm():
             return None
@@ -343,7 +345,10 @@ class FaultInjector:
         return FOREVER_US
 
     def _bring_back_if_needed(self, name: str) -> None:
-        """Restart a retired node if its peer has left the in-sync set, after a delayed swap or disk corruption."""
+        """Restart a node that was meant to stay down, if its peer has dropped out of the in-sync set.
+
+        That can happen after a delayed compare-and-swap at the witness or after disk corruption.
+        """
         cluster = self.cluster
         if cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
             cluster.bring_back(name)
@@ -384,8 +389,8 @@ class FaultInjector:
     def _corrupt_and_start(self, name: str) -> None:
         """Corrupt a stopped node's disk if that is safe, and try to start it.
 
-        It is unsafe while the witness is saving the node's swap, which may make it the only in-sync member. A swap
-        still queued at a paused witness is harmless, because it is too old to be accepted (R16).
+        It is unsafe while the witness is saving the node's membership change, which may make it the only in-sync
+        member. A request still queued at a paused witness is harmless, because it is too old to be accepted (R16).
         """
         cluster = self.cluster
         is_down = cluster.nodes[name].replica is None

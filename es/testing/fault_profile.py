@@ -54,7 +54,7 @@ class FaultProfile:
         return tuple(kind for kind, _ in self.weights)
 
     def calmed(self, names: Iterable[str]) -> FaultProfile:
-        """Return a copy of the profile with the named `RATES` set to zero."""
+        """Return a copy of the profile with the named fault rates (see `RATES`) set to zero."""
         zeros: dict[str, Any] = dict.fromkeys(names, 0.0)
         assert zeros.keys() <= set(RATES)
         return replace(self, **zeros)

@@ -126,9 +126,9 @@ class FaultyCluster(SimulatedCluster):
     # -- processes and disks
 
     def crash(self, name: str, keep: Callable[[int], int] | None = None) -> None:
-        """Kill a node and cut its power, so that only a prefix of the writes at risk reaches the disk.
+        """Kill a node and cut its power, so that only a prefix of its unflushed writes reaches the disk.
 
-        `keep` maps the number of writes at risk to the number that survive. By default the number is random.
+        `keep` maps the number of unflushed writes to the number that survive. By default the number is random.
         """
         node = self.nodes[name]
         at_risk = node.disk.at_risk
@@ -136,7 +136,7 @@ class FaultyCluster(SimulatedCluster):
         self.note(f"{name} crashed")
 
     def restart(self, name: str) -> None:
-        """Restart a node from its disk, if it is down and not retired."""
+        """Restart a node from its disk, if it is down and not being kept down by `retire`."""
         if self.nodes[name].replica is None and name not in self._retired:
             self._boot(self.nodes[name])
             if self.nodes[name].replica is not None:
@@ -148,7 +148,7 @@ class FaultyCluster(SimulatedCluster):
         self._retired.add(name)
 
     def bring_back(self, name: str) -> None:
-        """Restart a retired node."""
+        """Restart a node that `retire` has kept down."""
         if name in self._retired:
             self._retired.remove(name)
             self.restart(name)
@@ -232,7 +232,7 @@ class FaultyCluster(SimulatedCluster):
     # -- freezing within a loop iteration
 
     def freeze(self, name: str, duration_us: int, ready: Sequence[str]) -> None:
-        """Pause a node after its event loop has read the clock but before it has drained the `ready` sources.
+        """Pause a node after its event loop has read the clock but before it has read the input sources in `ready`.
 
         `ready` is taken from `SOURCES` and must not be empty, because the loop would otherwise still be polling.
         """
@@ -287,14 +287,17 @@ class FaultyCluster(SimulatedCluster):
             del self._turns[name]
 
     def _is_resuming(self, name: str, turn: FrozenLoopIteration) -> bool:
-        """Return whether the process is finishing the frozen iteration. Discard the iteration once it is over."""
+        """Return whether a resumed process is still in the loop iteration in which it was frozen.
+
+        Discard the record of that iteration once it is over.
+        """
         if self.now_us >= turn.thaws_us + TURN_US:
             del self._turns[name]
             return False
         return turn.thaws_us <= self.now_us and self.nodes[name].paused_until_us == turn.thaws_us
 
     def _turn_of(self, name: str) -> FrozenLoopIteration | None:
-        """Return the iteration in which the process is frozen, or None if it has since crashed or been paused again."""
+        """Return the loop iteration in which the process froze, or None if it has since crashed or paused again."""
         turn = self._turns.get(name)
         return turn if turn is not None and self.nodes[name].paused_until_us == turn.thaws_us else None
 
@@ -306,7 +309,9 @@ class FaultyCluster(SimulatedCluster):
             self.after(turn.thaws_us - self.now_us + self._resume_delay_us(turn, call, arguments), call, *arguments)
 
     def _resume_delay_us(self, turn: FrozenLoopIteration, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
-        """Return the delay of `call` after resuming: ready sources run in order, then the timers and all other input.
+        """Return how long after a frozen process resumes `call` should run.
+
+        The input sources that were ready run first, in order, then the timers and all other input.
         """
         if call in (self._wake, self._flush):
             return TURN_US
@@ -321,7 +326,7 @@ class FaultyCluster(SimulatedCluster):
     # -- the witness
 
     def crash_witness(self, down_us: int) -> None:
-        """Crash the witness and restart it after `down_us`. A register that was being saved may or may not survive."""
+        """Crash the witness and restart it after `down_us`. A write in progress may or may not survive."""
         if self._saving is not None and self._witness_draw.randint(0, 1):
             self._store(self._saving.register)
         self.witness, self._saving = None, None
@@ -329,7 +334,7 @@ class FaultyCluster(SimulatedCluster):
         self.after(down_us, self.restart_witness)
 
     def crash_witness_saving(self, down_us: int) -> None:
-        """Crash the witness during its next save, before it replies. The new register may or may not survive."""
+        """Crash the witness during its next disk write, before it replies. The write may or may not survive."""
         self._dies_saving_us = down_us
 
     def _save(self, register: Register, then: Sequence[WitnessEffect]) -> PendingRegisterWrite:
@@ -344,7 +349,7 @@ class FaultyCluster(SimulatedCluster):
             self.crash_witness(down_us)
 
     def restart_witness(self) -> None:
-        """Resume the witness if it is paused, and restart it from its stored register if it is down."""
+        """Resume the witness if it is paused, and restart it from its disk if it is down."""
         self._witness_thaws_us = 0
         if self.witness is None:
             self._clock_of(WITNESS).reboot(self.now_us)
@@ -402,7 +407,7 @@ class FaultyCluster(SimulatedCluster):
     # -- healing
 
     def heal(self) -> None:
-        """Stop injecting faults, restore all links, start all processes and rebuild refused disks.
+        """Stop injecting faults, restore all links, start all processes and rebuild disks that fail the startup check.
 
         Paused processes and hanging disks recover when their time is up.
         """
@@ -420,7 +425,7 @@ class FaultyCluster(SimulatedCluster):
 
     @property
     def hung_us(self) -> int:
-        """Time until the last disk hang or process pause ends. Healing does not shorten them."""
+        """The time until the last disk hang or process pause ends. `heal` does not shorten them."""
         free_us = [max(node.disk.free_us, node.paused_until_us) for node in self.nodes.values()]
         if self._saving is not None:
             free_us.append(self._saving.until_us)

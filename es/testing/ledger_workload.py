@@ -58,7 +58,7 @@ class LedgerLoad(RetryingClients):
         return ReadTotal()
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Check a reply, even if it answers an old attempt."""
+        """Check a reply against earlier replies, even if it answers an attempt that has since been retried."""
         name, number, _ = waiter
         if isinstance(answer, Refusal):
             return

@@ -36,7 +36,7 @@ FINISHING_US = 8_000_000
 
 @dataclass(slots=True, frozen=True)
 class ScheduleResult:
-    """Statistics of a schedule. `commands` and `faults` count only the phase before healing."""
+    """Statistics of one simulation run. `commands` and `faults` count only the fault injection phase."""
 
     seed: int
     commands: int
@@ -56,7 +56,7 @@ def run(
     draw: int = 0,
     struck: list[int] | None = None,
 ) -> ScheduleResult:
-    """Run one schedule and return its statistics.
+    """Run one seeded simulation and return its statistics.
 
     Faults whose numbers are in `without` are skipped. A different `draw` keeps the faults and clients but changes
     message delays and losses. Trace lines and fault numbers are appended to `trace` and `struck` as they occur. Raise

@@ -128,7 +128,7 @@ class ScriptedClient:
         return True
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Trace a refusal. Replies go through `_on_reply` instead, which also gets the number of copies."""
+        """Write a refusal to the trace. Other replies go through `_on_reply`, which also gets the number of copies."""
         self._note(waiter, node, self._format_reply(answer))
 
     def _send_answers(self, node: SimulatedNode, answers: SendAnswers) -> None:
@@ -147,7 +147,7 @@ class ScriptedClient:
         self.cluster.note(f"client {waiter}: {node} says {text}")
 
     def check(self, cluster: SimulatedCluster) -> None:
-        """Do nothing: the replies are checked by comparing traces."""
+        """Do nothing: the test checks the replies by comparing the trace with the expected one."""
 
 
 class ScriptedCluster(FaultyCluster):
@@ -177,7 +177,7 @@ class ScriptedCluster(FaultyCluster):
         return taken
 
     def let_pass(self, kind: str) -> None:
-        """Stop holding new messages of one type."""
+        """Let new messages of one type through, but keep those that are already held back."""
         self.holding = {rule for rule in self.holding if rule[0] != kind}
 
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
@@ -260,7 +260,7 @@ def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> s
 
 
 def _heal_and_check(cluster: ScriptedCluster) -> None:
-    """Heal the cluster, dropping held messages, and check the invariants that need a settled state (I4, I5, I7, I8)."""
+    """Remove all faults, drop held messages, and check the invariants that need an idle cluster (I4, I5, I7, I8)."""
     cluster.holding.clear()
     cluster.held.clear()
     cluster.heal()

@@ -168,7 +168,7 @@ class SimulatedWorld:
         self.after(duration_us, self.mend, links)
 
     def mend(self, links: Sequence[tuple[str, str]]) -> None:
-        """Undo one cut of each link. A link stays down while other cuts overlap."""
+        """Undo one `cut` of each link. A link stays down until all its overlapping cuts are undone."""
         for link in links:
             self.cuts[link] -= 1
             if self.cuts[link] <= 0:

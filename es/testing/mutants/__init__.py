@@ -62,7 +62,7 @@ _node_init = DataNode.__init__
 
 
 def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
-    """Return the register that the witness would have granted."""
+    """Return the membership record (`Register`) that the witness would have granted, for mutants that bypass it."""
     assert node.register is not None
     return node.register._replace(epoch=node.epoch + 1, primary=node.me, in_sync=members(*in_sync), author=node.life)
 

@@ -1,4 +1,4 @@
-"""Mutants that break the log-chain rules: acknowledgement, hash comparison and truncation.
+"""Deliberate bugs (mutants) in the log matching rules: acknowledgement, hash comparison and truncation.
 
 See `es.testing.mutants` for how mutants are applied.
 """

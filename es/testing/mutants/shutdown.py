@@ -1,4 +1,7 @@
-"""Mutants that break the shutdown and handover rules. See `es.testing.mutants` for how mutants are applied."""
+"""Deliberate bugs (mutants) in the shutdown and handover rules.
+
+See `es.testing.mutants` for how mutants are applied.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Mutants that break the timing rules: failure detection, leases, freezes and disk stalls.
+"""Deliberate bugs (mutants) in the timing rules: failure detection, leases, freezes and disk stalls.
 
 See `es.testing.mutants` for how mutants are applied.
 """
@@ -95,7 +95,7 @@ def _always_old(self: FrozenLoopIteration, source: str, now_us: int) -> bool:  #
 
 
 def _skip_extension(self: PrimaryRole, extension_us: int, now: ClockReading) -> None:
-    """Never extend deadlines after an outage."""
+    """Inject a bug: never extend deadlines after an outage."""
 
 
 def _adopt_and_keep_time(self: DataNode, register: Register, now_us: int) -> None:
