@@ -1,4 +1,4 @@
-"""Simulated chat workload: operators and repeatedly restarting lock services, retrying until they get a reply.
+"""Simulated chat workload: operators and restarting lock services send commands and retry until answered.
 
 Every acknowledged change must be in the log, and the log must pass the chat registry's checker.
 """
@@ -58,7 +58,7 @@ class ChatLoad(RetryingClients):
         return RegistryCommand(f"operator:{client.name}", self.random.choice(candidates))
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        """Check a reply, even if it answers an old attempt."""
+        """Check a reply from the chat registry, even if it answers an attempt that has since been retried."""
         if isinstance(answer, Refusal):
             return
         assert isinstance(answer, RegistryAnswer)

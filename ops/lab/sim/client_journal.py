@@ -1,4 +1,4 @@
-"""Record the replies to simulated rooms clients, and check them against each other and against the log."""
+"""Record the replies that simulated clients get for room requests, and check them against each other and the log."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ class ClientJournal:
     # -- the log
 
     def check_log(self, log: EventLog) -> None:
-        """Check the log with the rooms checker (I9), then check all receipts and the duration of all holds."""
+        """Check the log's room allocations (I9), the event that each reply refers to, and each hold's duration."""
         observed = [
             ObservedAllocation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
             for (faculty_id, transaction_id), (result, seq) in self.results.items()

@@ -109,7 +109,7 @@ def _shrink_failure(failure: ScheduleFailure | None, mutant: str | None) -> Shri
 
 
 def _show(schedules: list[SeededSchedule], mutant: str | None, output: str) -> bool:
-    """Run schedules and print their traces, stopping at the first failure. Return whether one failed."""
+    """Run simulations and print their traces, stopping at the first failure. Return whether one failed."""
     started = time.monotonic()
     runs, failure = 0, None
     for schedule in schedules:

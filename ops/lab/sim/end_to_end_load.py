@@ -1,6 +1,7 @@
-"""End-to-end simulated workload: programs, faculties of both messaging patterns, and the servers' frontends.
+"""End-to-end simulated workload: academic programs, faculty processes and the servers' frontends.
 
-All of them run their production cores and exchange real encoded messages.
+Faculties use both messaging patterns, asynchronous and broker. All processes run their production cores and exchange
+real encoded messages.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ CUT_US = (50_000, 1_200_000)
 
 @dataclass(slots=True)
 class SimulatedProgram:
-    """A simulated program that sends requests to one faculty and occasionally changes its name.
+    """A simulated academic program that requests rooms from one faculty and occasionally changes its name.
 
     `asking` is the outstanding request and `peer` is its connection. `rival` is a companion client that sends a
     conflicting request with the same transaction id, and gives up without asking again.
@@ -64,7 +65,10 @@ class SimulatedProgram:
 
 
 class EndToEndLoad:
-    """A workload with one faculty per entry in `PATTERNS`, `PROGRAMS` programs each, and random faculty faults."""
+    """A workload of academic programs that request rooms through faculty processes, which suffer random faults.
+
+    There is one faculty per messaging pattern in `PATTERNS`, with `PROGRAMS` programs each.
+    """
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(f"faculties {seed}")
@@ -219,7 +223,7 @@ class EndToEndLoad:
             self._ask(program)
 
     def _send_rival_conflict(self, program: SimulatedProgram, request: ProgramRequest) -> None:
-        """Have the rival send a different request with the same id, during or shortly after the original."""
+        """Have a second client send a different request with the same id, during or shortly after the original."""
         rival = program.rival
         if rival is not None and rival.is_done and not self.stopped:
             self.commands += 1

@@ -46,10 +46,10 @@ class FacultyJournal(ClientJournal):
         self.untouched.discard((transaction, request))
 
     def submitted(self, message: Reserve | Answer) -> bool:
-        """Record a message that a faculty sends to a server, and return whether it is the first of its kind.
+        """Record a faculty's reservation request or answer to a proposal; return whether it is the transaction's first.
 
-        Raise `InvariantViolation` if no program requested it, if it differs from an earlier SOL for the same request,
-        or if it changes the faculty's answer to the proposal.
+        Raise `InvariantViolation` if no program requested it, if it differs from an earlier message for the same
+        request, or if it changes the faculty's answer to the proposal.
         """
         assert message.faculty_id is not None
         transaction = message.faculty_id, message.transaction_id
@@ -67,7 +67,7 @@ class FacultyJournal(ClientJournal):
         return is_first
 
     def _check_reserve(self, transaction: Transaction, reserve: Reserve) -> None:
-        """Check that a SOL matches a program's request, and that each request always produces the same SOL."""
+        """Check that a faculty's reservation request matches a program's request, and is identical on every retry."""
         submissions = self.submissions.setdefault(transaction, [])
         if reserve in submissions:
             return
@@ -80,7 +80,7 @@ class FacultyJournal(ClientJournal):
         submissions.append(reserve)
 
     def _is_asked_by(self, reserve: Reserve, request: ProgramRequest) -> bool:
-        """Return whether a faculty's SOL matches a program's request."""
+        """Return whether a faculty's reservation request matches a program's request."""
         term = self.own_term if request.term is None else request.term
         return (reserve.program, reserve.classrooms, reserve.labs, reserve.term, reserve.partial) == (
             request.program, request.classrooms, request.labs, term, request.partial,
@@ -89,11 +89,11 @@ class FacultyJournal(ClientJournal):
     # -- replies
 
     def said(self, faculty_id: int, answer: Any, seq: int | None) -> None:
-        """Check a reply as a server's kernel releases it."""
+        """Check a reply at the moment that a server's replica releases it, before it crosses the network."""
         self.check(self._command_of((faculty_id, answer.transaction_id), answer), answer, seq)
 
     def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
-        """Check that a PROP or RES received by a faculty matches the reply that the server released."""
+        """Check that a proposal or result received by a faculty matches the reply that the server sent."""
         transaction = faculty_id, message.transaction_id
         if isinstance(message, Res):
             self._check_res(transaction, message)
@@ -148,7 +148,7 @@ class FacultyJournal(ClientJournal):
                 raise InvariantViolation("I5", f"{res} has an invalid receipt or one that differs from {first}")
 
     def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
-        """Return the command that a reply answers: the ACK, the conflicting SOL or the original SOL."""
+        """Return the command that caused a reply: an answer to a proposal, or a conflicting or original request."""
         if transaction not in self.reserves:
             raise InvariantViolation("I5", f"{answer} refers to transaction {transaction}, which was never started")
         if isinstance(answer, Result):

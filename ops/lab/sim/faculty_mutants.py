@@ -1,4 +1,7 @@
-"""Mutants of faculties, programs and the server frontend. See `es.testing.mutants` for how mutants are applied."""
+"""Deliberate bugs (mutants) in faculties, programs and the server frontend, which the simulator must detect.
+
+See `es.testing.mutants` for how mutants are applied.
+"""
 
 from __future__ import annotations
 

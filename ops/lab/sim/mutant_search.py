@@ -1,4 +1,4 @@
-"""Find the directed schedules and the first seed that detect each mutant."""
+"""Find the hand-written scenarios and the first random seed that detect each deliberate bug (mutant)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, SuiteTotals, chun
 
 
 class MutantResult(NamedTuple):
-    """How a mutant was detected: the directed schedules that failed, and the first seeded failure, if any."""
+    """How a deliberate bug (mutant) was detected: the scripted scenarios that failed, and the first failing seed."""
 
     mutant: str
     directed: tuple[ScheduleFailure, ...]
@@ -19,11 +19,14 @@ class MutantResult(NamedTuple):
 
     @property
     def survives(self) -> bool:
-        """Whether no schedule detected the mutant, which indicates a gap in the suite."""
+        """Whether no simulation detected the mutant, which indicates a gap in the suite."""
         return not self.directed and self.seeded is None
 
     def row(self) -> dict[str, Any]:
-        """Return a table or JSON row. `invariant` comes from the seeded failure, or else the first directed one."""
+        """Return this result as a table or JSON row.
+
+        `invariant` comes from the failing seed, or else from the first scripted scenario that failed.
+        """
         failures = [failure for failure in (self.seeded, *self.directed) if failure is not None]
         schedule = self.seeded.where if self.seeded is not None else None
         return {
@@ -39,7 +42,7 @@ class MutantResult(NamedTuple):
 def search(
     pool: ProcessPool, names: Sequence[str], loads: Sequence[str], seeds: range, tell: Callable[[int], None]
 ) -> list[MutantResult]:
-    """Run each mutant until a seed detects it, then run the directed schedules against it.
+    """Simulate each deliberate bug (mutant) until a seed detects it, then run the scripted scenarios against it.
 
     `tell` is called with the number of mutants that seeds have detected so far.
     """

@@ -1,4 +1,7 @@
-"""Mutants of the rooms application, and the registry of all mutants. See `es.testing.mutants`."""
+"""Deliberate bugs (mutants) in the rooms application, and the registry of all mutants.
+
+See `es.testing.mutants` for how mutants are applied.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +67,7 @@ def _first_parts_of(
 def _check_nothing(
     state: WriteModel, term: Term, trial: corrections.FreeRooms, position: int, free: int, hours: Hours
 ) -> None:
-    """Treat every room as free."""
+    """Inject a bug: treat every room as free."""
 
 
 def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - patched signature
@@ -83,7 +86,7 @@ def _free_or_shared(self: corrections.FreeRooms, hours: Hours) -> int:  # noqa: 
 
 
 def _forget_results(self: WriteModel, actor: str, request_id: str | bytes) -> None:
-    """Never find an earlier result for a request."""
+    """Inject a bug: never find the earlier result of a retried request."""
 
 
 def _remember_newest(self: WriteModel, event: Event, act: TermCommandOutcome) -> None:
@@ -93,7 +96,7 @@ def _remember_newest(self: WriteModel, event: Event, act: TermCommandOutcome) ->
 
 
 def _extend_nothing(self: Holds, by_us: int) -> None:
-    """Leave the deadlines unchanged."""
+    """Inject a bug: leave the deadlines unchanged after an outage."""
 
 
 def _repeat_without_compare(state: WriteModel, command: Reserve, kept: TransactionOutcome) -> Decision:

@@ -29,7 +29,7 @@ FITS: Final = (
 
 
 class OperatorChangesLoad(RoomsLoad):
-    """A `RoomsLoad` that adds room requirements and all operator commands on open terms."""
+    """A rooms workload that adds room requirements to requests, and an operator who changes open terms."""
 
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
@@ -56,7 +56,7 @@ class OperatorChangesLoad(RoomsLoad):
             self._ask(self.registrar, self._opening() if self.random.random() < 0.2 else self._correction())
 
     def _opening(self) -> OpenTerm:
-        """Return a command that opens a term without two random rooms and any joined rooms that include them."""
+        """Return a command that opens a term, omitting two random rooms and any combined rooms that include them."""
         missing = {room.id for room in self.random.sample(JOINED.rooms, 2)}
         rooms = tuple(room for room in JOINED.rooms if not missing & {room.id, *room.parts})
         return OpenTerm(f"open-{self._operator_commands}", self.random.choice(self.terms), rooms, REGISTRAR)
@@ -90,7 +90,7 @@ class OperatorChangesLoad(RoomsLoad):
             self._ask(client, command)
 
     def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
-        """End the transaction after NO_SUCH_ROOM, because the server does not record such requests."""
+        """Choose a client's next step. NO_SUCH_ROOM ends the transaction, as the server does not log such requests."""
         if getattr(answer, "code", None) == commands.NO_SUCH_ROOM:
             return None
         return super()._next_step(client, command, answer)

@@ -97,7 +97,7 @@ def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:
 
 
 def _show_coverage(tally: SuiteTotals) -> None:
-    """Print counts and coverage. List what never occurred only if the run had more schedules than there are loads."""
+    """Print counts and fault coverage. List the cases never reached only if there were more runs than workloads."""
     click.echo(f"{tally.commands} commands before healing, {tally.faults} faults")
     for name in COUNTS_SHOWN:
         click.echo(f"  {tally.counts[name]:>10} {name}")

@@ -35,16 +35,16 @@ BOUNDS = Quotas(holds_max=9)
 
 
 def machine() -> RoomsMachine:
-    """Return a rooms application that uses `CATALOG`."""
+    """Return the rooms state machine, configured with the small test catalog."""
     return RoomsMachine(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
 def machine_with_joined_rooms() -> RoomsMachine:
-    """Return a rooms application that uses the `JOINED` catalog."""
+    """Return the rooms state machine, configured with a catalog in which some rooms can be combined (`JOINED`)."""
     return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
 def nothing_held(cluster: SimulatedCluster) -> bool:
-    """Return whether no active node has an outstanding hold."""
+    """Return whether no serving primary has rooms on hold for an unanswered proposal."""
     replicas = [cluster.nodes[name].replica for name in cluster.active()]
     return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)

@@ -1,4 +1,4 @@
-"""The simulation suite: the directed schedules, followed by every workload at every seed."""
+"""The simulation suite: the hand-written (directed) schedules, followed by every workload at every seed."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ class SeededSchedule(NamedTuple):
 
 
 class ScheduleFailure(NamedTuple):
-    """A failure in a seeded schedule or, if `where` is a string, in the directed schedule of that name.
+    """A failed simulation: a seeded run or, if `where` is a string, the hand-written schedule of that name.
 
     `invariant` is the name of the violation, or the type of the exception that production code raised.
     """
@@ -118,7 +118,7 @@ NOTHING = SuiteTotals(0, 0, 0, Counter(), NOT_COVERED, None)
 def run_schedule(
     one: SeededSchedule, trace: list[str] | None = None, struck: list[int] | None = None
 ) -> random_schedule.ScheduleResult:
-    """Run one schedule. Exceptions from `es.testing.random_schedule.run` propagate."""
+    """Run one seeded simulation. Invariant violations and other exceptions propagate."""
     machines, load = LOADS[one.load]
     profile = FaultProfile.drawn(one.seed).calmed(one.calm)
     return random_schedule.run(
@@ -157,7 +157,7 @@ def run_parallel(pool: ProcessPool, loads: Sequence[str], seeds: range, mutant: 
 
 
 def run_directed(mutant: str | None = None) -> list[ScheduleFailure]:
-    """Run all directed schedules and return their failures."""
+    """Run all hand-written (directed) schedules and return their failures."""
     failures = []
     with applied(MUTANTS[mutant] if mutant else None):
         for name, script in DIRECTED.items():

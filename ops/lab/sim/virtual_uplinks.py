@@ -18,7 +18,7 @@ Send = Callable[[str, bytes, bytes], bool]
 
 
 class VirtualDealerUplink(PersistentConnections):
-    """The uplink of the `async` pattern: one persistent connection per server."""
+    """A faculty's simulated link to the servers in the asynchronous pattern: one persistent connection each."""
 
     def __init__(self, name: str, send: Send) -> None:
         super().__init__()
@@ -43,7 +43,7 @@ class VirtualDealerUplink(PersistentConnections):
 
 
 class VirtualReqUplink(PerRequestConnections[bytes]):
-    """The uplink of the `lbb` (load-balancing broker) pattern: one connection per transaction."""
+    """A faculty's simulated link to the servers in the load-balancing broker pattern: a connection per transaction."""
 
     def __init__(self, name: str, send: Send) -> None:
         super().__init__(CONNECTIONS_MAX)
