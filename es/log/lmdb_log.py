@@ -384,7 +384,7 @@ class LmdbLog(EventLog):
         except RemoteProtocolError as error:
             raise self._damage(f"at seq {_first_seq(key)}: {error}") from error
         if found.hash != value[:HASH_BYTES]:
-            raise self._damage(f"the batch at seq {_first_seq(key)} contradicts its hash")
+            raise self._damage(f"the batch at seq {_first_seq(key)} does not match its hash")
         if found.first_seq != _first_seq(key):
             raise self._damage(f"the batch of seq {found.first_seq} is stored at seq {_first_seq(key)}")
         return found
@@ -395,7 +395,7 @@ class LmdbLog(EventLog):
             raise self._damage(f"its {name.decode()} is missing")
         value = stored[HASH_BYTES:]
         if _checksum(name, value) != stored[:HASH_BYTES]:
-            raise self._damage(f"its {name.decode()} contradicts its hash")
+            raise self._damage(f"its {name.decode()} does not match its hash")
         return value
 
     def _damage(self, what: str) -> LogDamaged:

@@ -124,9 +124,9 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
         from es.log.signature import is_signature_of
 
         if not is_signature_of(signature, header, _DOMAIN, public_keys):
-            raise SnapshotUnusable("no allowed key of this server has signed it")
+            raise SnapshotUnusable("the snapshot is not signed by any of this server's allowed keys")
     if (form, its_layout) != (FORMAT, layout):
-        raise SnapshotUnusable(f"its layout is {its_layout!r}, but this version uses {layout!r}")
+        raise SnapshotUnusable(f"the snapshot has format {its_layout!r}, but this version uses {layout!r}")
     return Snapshot(seq, hash_, body)
 
 

@@ -292,7 +292,7 @@ def sender_of(message: Message) -> str | None:
 def _name(value: Any) -> str:
     if type(value) is str and 0 < len(value) <= NAME_CHARS_MAX:
         return value
-    raise ValueError("expected a name")
+    raise ValueError(f"expected a name of 1 to {NAME_CHARS_MAX} characters")
 
 
 def _run_id(value: Any) -> str:
@@ -304,7 +304,7 @@ def _run_id(value: Any) -> str:
 def _layout(value: Any) -> str:
     if type(value) is str and len(value) <= LAYOUT_CHARS_MAX:
         return value
-    raise ValueError("expected a layout")
+    raise ValueError(f"expected a snapshot format version of at most {LAYOUT_CHARS_MAX} characters")
 
 
 def _number(value: Any) -> int:
@@ -316,7 +316,7 @@ def _number(value: Any) -> int:
 def _hash(value: Any) -> bytes:
     if type(value) is bytes and len(value) == HASH_BYTES:
         return value
-    raise ValueError("expected a hash")
+    raise ValueError(f"expected a hash of {HASH_BYTES} bytes")
 
 
 def _bytes(value: Any) -> bytes:
@@ -344,7 +344,7 @@ def _member(value: Any) -> Member:
 
 def _members(value: Any) -> tuple[Member, ...]:
     if len(_tuple(value)) > MEMBERS_MAX:
-        raise ValueError("too many members")
+        raise ValueError(f"the member list has more than {MEMBERS_MAX} entries")
     members = tuple(_member(item) for item in value)
     if list(members) != sorted(set(members)):
         raise ValueError("members must be sorted and distinct")
@@ -353,7 +353,7 @@ def _members(value: Any) -> tuple[Member, ...]:
 
 def _batch_list(value: Any) -> tuple[bytes, ...]:
     if len(_tuple(value)) > FETCH_BATCHES_MAX:
-        raise ValueError("too many batches")
+        raise ValueError(f"the message has more than {FETCH_BATCHES_MAX} batches")
     return tuple(_bytes(item) for item in value)
 
 
@@ -408,7 +408,7 @@ def unpack_register(data: bytes) -> Register:
     try:
         return _register(unpack_whole(data))
     except (ValueError, TypeError) as error:
-        raise RemoteProtocolError(f"not a register: {error}") from None
+        raise RemoteProtocolError(f"invalid cluster membership record (register): {error}") from None
 
 
 def members(*members: Member) -> tuple[Member, ...]:

@@ -45,7 +45,7 @@ class Timing:
 
     def __post_init__(self) -> None:
         if self.beacon_us <= 0:
-            raise ValueError("beacon must be more than 0 ms")
+            raise ValueError("the beacon interval must be more than 0 ms")
         for order in ORDERS:
             lesser_us, greater_us = getattr(self, f"{order.lesser}_us"), getattr(self, f"{order.greater}_us")
             if not order.holds(lesser_us, greater_us):

@@ -218,6 +218,6 @@ def seeded(known: Collection[Register]) -> Register:
     """
     newest = max(known, key=lambda register: register.epoch)
     if any(register.epoch == newest.epoch and register != newest for register in known):
-        raise ValueError(f"there are two registers of epoch {newest.epoch}")
+        raise ValueError(f"found two different membership records (registers) for epoch {newest.epoch}")
     generation = max(register.witness_generation for register in known) + 1
     return newest._replace(epoch=newest.epoch + 1, witness_generation=generation, author="")

@@ -58,7 +58,7 @@ class InvariantChecker:
         """Check that the lowest epoch a node will follow never drops below the value once stored on its disk (I3)."""
         floor = self.promised_of.get(node, 0)
         if promised < floor:
-            raise InvariantViolation("I3", f"{node} follows epoch {promised} after it promised {floor}")
+            raise InvariantViolation("I3", f"{node} accepts epoch {promised} despite promising at least epoch {floor}")
 
     def on_durable_promise(self, node: str, promised: int) -> None:
         """Record that a node has durably promised never to follow an epoch below the given one."""
@@ -126,7 +126,7 @@ class InvariantChecker:
         """Check that a read is not served from a state older than an acknowledged write (I6)."""
         if commit_seq < self.acknowledged_seq:
             raise InvariantViolation(
-                "I6", f"{node} read at {commit_seq} after {self.acknowledged_seq} was acknowledged"
+                "I6", f"{node} served a read at seq {commit_seq} after seq {self.acknowledged_seq} was acknowledged"
             )
 
     def on_process_end(self, node: str, replica: Replica) -> None:
@@ -174,7 +174,7 @@ class InvariantChecker:
             passed_us = batch.ts_us - extended_us - number
             if (ahead_us := passed_us - read_us - slowest_us) > 0:
                 raise InvariantViolation(
-                    "R13", f"at seq {batch.first_seq} the log's time is {ahead_us / 1_000} ms ahead"
+                    "R13", f"at seq {batch.first_seq} log time is {ahead_us / 1_000} ms ahead of real time"
                 )
             slowest_us = min(slowest_us, passed_us - before_us)
             before_us = read_us
@@ -192,7 +192,7 @@ class InvariantChecker:
                 fold.apply(batch)
             for machine in live.machines:
                 if fold.machines[machine].to_plain() != live.machines[machine].to_plain():
-                    raise InvariantViolation("I8", f"the state of {name} is not the fold of its log")
+                    raise InvariantViolation("I8", f"the state of {name} differs from a replay of its log")
 
 
 class RequestSpan(NamedTuple):

@@ -65,10 +65,10 @@ class LedgerLoad(RetryingClients):
         if isinstance(answer, Credited):
             known = self.credited.setdefault(answer.request_id, answer)
             if known != answer:
-                raise InvariantViolation("I5", f"{answer.request_id} was answered {known}, then {answer}")
+                raise InvariantViolation("I5", f"{answer.request_id} got two replies: {known}, then {answer}")
             if seq is None or seq <= self.floors[answer.request_id]:
                 raise InvariantViolation(
-                    "I5", f"{answer.request_id} got seq {seq}, not after the writes that preceded it"
+                    "I5", f"{answer.request_id} got seq {seq}, which does not follow all earlier acknowledged writes"
                 )
         else:
             self._check_read(self.totals_asked[name, number], answer, node)
@@ -76,7 +76,7 @@ class LedgerLoad(RetryingClients):
 
     def _check_read(self, asked: ReadLowerBound, total: int, node: str) -> None:
         if total < asked.total:
-            raise InvariantViolation("I6", f"{node} read {total} after {asked.total} was read")
+            raise InvariantViolation("I6", f"{node} returned total {total} after an earlier read saw {asked.total}")
         self.highest_total = max(self.highest_total, total)
         self.reads_made.append(CompletedRead(asked, total, self.cluster.checker.committed_seq))
 
@@ -98,12 +98,13 @@ class LedgerLoad(RetryingClients):
         for request_id, answer in self.credited.items():
             if found.get(request_id) != answer.total:
                 raise InvariantViolation(
-                    "I5", f"{request_id} was answered {answer.total}, the log says {found.get(request_id)}"
+                    "I5", f"{request_id} was told total {answer.total}, but the log gives {found.get(request_id)}"
                 )
         for read in self.reads_made:
             first = bisect_right(seqs, read.asked.acknowledged_seq) - 1
             last = bisect_right(seqs, read.committed_seq) - 1
             if read.total not in totals[first : last + 1]:
                 raise InvariantViolation(
-                    "I6", f"a read returned {read.total}, which is no total between seq {seqs[first]} and {seqs[last]}"
+                    "I6",
+                    f"a read returned {read.total}, which was never the total from seq {seqs[first]} to {seqs[last]}",
                 )

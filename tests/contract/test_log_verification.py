@@ -106,7 +106,7 @@ def test_a_flipped_bit_in_a_batch_is_found_and_placed(path: Path, index: int) ->
     flip_in(path, BATCHES[index].data[:60], 400)
     sound_seq = BATCHES[index].first_seq - 1
     with pytest.raises(
-        LogDamaged, match=rf"seq {sound_seq + 1}\b.*\(intact up to seq {sound_seq}\)|contradicts its hash"
+        LogDamaged, match=rf"seq {sound_seq + 1}\b.*\(intact up to seq {sound_seq}\)|does not match its hash"
     ):
         verify_in_child(path)
 
@@ -121,13 +121,13 @@ def test_a_damaged_batch_is_never_served(path: Path) -> None:
         with pytest.raises(LogDamaged, match="seq 81"):
             served.extend(batch for batch in log.batches())
     assert verify(path).damage == LogDamage(
-        81, f"the log in {path} is damaged: the batch at seq 81 contradicts its hash"
+        81, f"the log in {path} is damaged: the batch at seq 81 does not match its hash"
     )
 
 
 def test_a_flipped_bit_in_a_record_is_found(path: Path) -> None:
     flip_in(path, b"record/promised", len("record/promised") + 32)
-    with pytest.raises(LogDamaged, match="record/promised contradicts its hash"):
+    with pytest.raises(LogDamaged, match="record/promised does not match its hash"):
         verify_in_child(path)
     with pytest.raises(LogDamaged):
         LmdbLog.open(path)

@@ -77,5 +77,5 @@ def test_a_state_that_is_not_the_logs_is_found_on_either_node(
     if behind is not None:
         put_back(replicas_of(cluster)[behind], 2)
     tamper(replicas_of(cluster)[name])
-    with pytest.raises(InvariantViolation, match=f"I8: the state of {name} is not the fold of its log"):
+    with pytest.raises(InvariantViolation, match=f"I8: the state of {name} differs from a replay of its log"):
         cluster.checker.on_end(cluster.logs(), replicas_of(cluster))

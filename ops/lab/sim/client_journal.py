@@ -190,7 +190,7 @@ class ClientJournal:
                     began_us, hold_ms = held.pop(key)
                     if read_us - began_us < hold_ms * 1_000:
                         raise InvariantViolation(
-                            "A9", f"{key} expired {(read_us - began_us) // 1_000} ms after it began"
+                            "A9", f"the hold of {key} expired too early, after {(read_us - began_us) // 1_000} ms"
                         )
             before_us = read_us
 

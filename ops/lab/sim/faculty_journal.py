@@ -56,9 +56,9 @@ class FacultyJournal(ClientJournal):
         if isinstance(message, Answer):
             is_first = transaction not in self.accepts
             if transaction not in self.proposals:
-                raise InvariantViolation("I5", f"{message} was sent without a proposal")
+                raise InvariantViolation("I5", f"{message} answers a proposal that was never made")
             if self.accepts.setdefault(transaction, message.accept) != message.accept:
-                raise InvariantViolation("I5", f"{message} is not the first answer")
+                raise InvariantViolation("I5", f"{message} contradicts the faculty's earlier answer")
         else:
             is_first = transaction not in self.reserves
             self._check_reserve(transaction, message)
@@ -98,7 +98,7 @@ class FacultyJournal(ClientJournal):
         if isinstance(message, Res):
             self._check_res(transaction, message)
         elif transaction not in self.proposals:
-            raise InvariantViolation("I5", f"{message} was never released to faculty {faculty_id}")
+            raise InvariantViolation("I5", f"faculty {faculty_id} received {message}, but no server sent it")
         else:
             self.check(self.reserves[transaction], message, self.proposals[transaction][1])
 
@@ -157,7 +157,7 @@ class FacultyJournal(ClientJournal):
             if answer.status == commands.ACCEPTED or answer.code == commands.REJECTED:
                 accept = answer.status == commands.ACCEPTED
                 if self.accepts.get(transaction) is not accept:
-                    raise InvariantViolation("I5", f"{answer} of {transaction} does not match the faculty's ACK")
+                    raise InvariantViolation("I5", f"{answer} of {transaction} contradicts the faculty's answer")
                 return Answer(transaction[1], transaction[0], accept)
         return self.reserves[transaction]
 

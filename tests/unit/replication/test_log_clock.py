@@ -185,7 +185,7 @@ def test_r13_a_stall_of_commits_moves_deadlines_too() -> None:
         ({"shrink_us": 501_000}, "shrink .501 ms. must be at most grace .500 ms."),
         ({"stall_us": 500_000}, "stall .500 ms. must be less than grace .500 ms."),
         ({"stall_us": 50_000}, "beacon .50 ms. must be less than stall .50 ms."),
-        ({"beacon_us": 0}, "beacon must be more than 0 ms"),
+        ({"beacon_us": 0}, "the beacon interval must be more than 0 ms"),
     ],
 )
 def test_intervals_that_contradict_each_other_are_refused(changes: dict[str, int], sentence: str) -> None:

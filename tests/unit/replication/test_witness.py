@@ -175,5 +175,5 @@ def test_r10_a_new_witness_goes_on_where_the_node_that_knows_most_is(known: tupl
 
 
 def test_r10_two_registers_of_one_epoch_seed_none() -> None:
-    with pytest.raises(ValueError, match="two registers of epoch 7"):
+    with pytest.raises(ValueError, match=r"two different membership records \(registers\) for epoch 7"):
         seeded((REGISTER, REGISTER._replace(primary=B, in_sync=(B,)), OLDER))

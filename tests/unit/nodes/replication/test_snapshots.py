@@ -141,8 +141,8 @@ def test_a_damaged_snapshot_never_gives_another_state(log: LmdbLog, files: Snaps
 @pytest.mark.parametrize(
     ("change", "why"),
     [
-        ("missing", "there is no snapshot"), ("unsigned", "has signed it"), ("signed by b", "has signed it"),
-        ("other layout", "its layout is"), ("other log", "belongs to another log"),
+        ("missing", "there is no snapshot"), ("unsigned", "is not signed by"), ("signed by b", "is not signed by"),
+        ("other layout", "the snapshot has format"), ("other log", "belongs to another log"),
     ],
 )  # fmt: skip
 def test_only_a_snapshot_of_this_log_and_server_is_used(

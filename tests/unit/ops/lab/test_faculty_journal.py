@@ -64,5 +64,5 @@ def test_what_no_program_asked_is_found(journal: FacultyJournal) -> None:
         journal.submitted(RESERVE._replace(classrooms=3))
     with pytest.raises(InvariantViolation, match="before"):
         journal.submitted(RESERVE._replace(program_id=2))
-    with pytest.raises(InvariantViolation, match="not the first answer"):
+    with pytest.raises(InvariantViolation, match="contradicts the faculty's earlier answer"):
         journal.submitted(Answer("t1", 3, False))
