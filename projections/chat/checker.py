@@ -1,6 +1,6 @@
-"""Check a chat log: every user always belongs to a group, and lock service epochs are consecutive.
+"""Check a chat log: every user always belongs to a group, and each lock service start gets the next epoch number.
 
-The checker is deliberately independent of `registry`, so that it does not share that module's bugs.
+The checker is deliberately independent of `group_membership`, so that it does not share that module's bugs.
 """
 
 from __future__ import annotations

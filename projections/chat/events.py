@@ -50,7 +50,7 @@ class Left(NamedTuple):
 
 
 class EpochBegun(NamedTuple):
-    """A lock service started and was assigned an epoch. Only the service with the latest epoch may grant locks.
+    """The chat's lock service started and got the next epoch number. Only the latest epoch may grant locks.
 
     `life` is a random id of that process run.
     """
@@ -69,12 +69,12 @@ _TYPES: Final[dict[str, type[Record]]] = {
 
 
 def event_of(record: Record, actor: str) -> Event:
-    """Wrap a record in a log event."""
+    """Wrap a chat record, such as `Joined`, in an `Event` that can be written to the log."""
     return Event(type(record).__name__, VERSION, actor, "", record)
 
 
 def record_of(event: Event) -> Record:
-    """Return the record stored in an event. Raises UnknownEvent."""
+    """Decode a log event into its typed chat record. Raises UnknownEvent for an unknown type or version."""
     record = _TYPES.get(event.type)
     if record is None or event.version != VERSION:
         raise UnknownEvent(f"{event.type} version {event.version}")

@@ -1,4 +1,4 @@
-"""State machine (es.machine) of chat groups and their members, replicated by the manager.
+"""Replicated state machine (`es.machine`) of chat groups and their members.
 
 Every user belongs to at least one group. Requests are idempotent: one that would change nothing returns OK and writes
 no event.
@@ -73,14 +73,14 @@ class BeginEpoch(NamedTuple):
 
 
 class Confirm(NamedTuple):
-    """Request the epoch of the latest lock service."""
+    """Request the current epoch number, which identifies the most recently started lock service."""
 
 
 Request: TypeAlias = CreateGroup | DestroyGroup | CreateUser | DestroyUser | Join | Leave | BeginEpoch | Confirm
 
 
 class RegistryCommand(NamedTuple):
-    """A request and the actor who made it."""
+    """A request to the group registry, and the actor who made it."""
 
     actor: str
     request: Request
@@ -219,7 +219,7 @@ class GroupRegistry:
         return ()
 
     def extend(self, by_us: int) -> None:
-        """Do nothing: the registry has no deadlines."""
+        """Do nothing: `Machine` requires this method to postpone deadlines, but the group registry has none."""
 
     def to_plain(self) -> Plain:
         users = tuple((user, tuple(sorted(groups))) for user, groups in sorted(self.users.items()))

@@ -1,6 +1,6 @@
 """The commands of the rooms application and their replies.
 
-Replies identify rooms by id rather than by position, so they can be encoded without access to the state.
+Replies identify rooms by id rather than by catalog position, so they can be encoded without access to the state.
 """
 
 from __future__ import annotations
@@ -72,9 +72,9 @@ class DetailedReason(str):
 
 
 class Reserve(NamedTuple):
-    """Request a proposal of rooms (SOL).
+    """Ask the server to propose rooms and hold them until the faculty answers.
 
-    - `partial`: accept fewer rooms if not all are free (A7)
+    - `partial`: accept fewer rooms if not all are free (requirement A7)
     - `fit`: the requirements for each room, and the meeting times
     - `checks`: refuse the request if it looks like a mistake (`decisions.prechecks`)
     - `hold_ms`: how long to hold the rooms; None for the configured time
@@ -102,7 +102,7 @@ _TREATMENT: Final = Reserve._fields.index("checks")
 
 
 class Answer(NamedTuple):
-    """Accept or reject a proposal (ACK). Without `faculty_id`, the transaction id must be unique across faculties."""
+    """Accept or reject proposed rooms. Without `faculty_id`, the transaction id must be unique across faculties."""
 
     transaction_id: str
     faculty_id: int | None
@@ -110,7 +110,7 @@ class Answer(NamedTuple):
 
 
 class Release(NamedTuple):
-    """Release confirmed rooms (A12). `reason` is required unless the actor is the faculty itself."""
+    """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself."""
 
     transaction_id: str
     faculty_id: int
@@ -119,14 +119,17 @@ class Release(NamedTuple):
 
 
 class CloseTerm(NamedTuple):
-    """Close a term, ending its holds and discarding its transactions. Its name can never be reused (A10)."""
+    """Close a term, ending its holds and discarding its transactions.
+
+    Its name can never be reused (requirement A10).
+    """
 
     term: str
     actor: str
 
 
 class OpenTerm(NamedTuple):
-    """Open a term with these rooms, or replace the rooms of an open term (ABR).
+    """Open a term with these rooms, or replace the rooms of an open term.
 
     `renamed` holds (old id, new id) for each renamed room.
     """
@@ -151,7 +154,7 @@ class Change(NamedTuple):
 
 
 class Correct(NamedTuple):
-    """Move, close and reopen rooms of an open term in one atomic step (CAM)."""
+    """Move, close and reopen rooms of an open term in one atomic step."""
 
     transaction_id: str
     term: str
@@ -163,7 +166,10 @@ class Correct(NamedTuple):
 
 
 class RaiseAlert(NamedTuple):
-    """Record an alert raised by the server, such as an overload (A13). `term` is None if no term is affected."""
+    """Record an alert raised by the server, such as an overload (requirement A13).
+
+    `term` is None if no term is affected.
+    """
 
     code: str
     term: str | None
@@ -173,7 +179,7 @@ Command = Reserve | Answer | Release | CloseTerm | OpenTerm | Correct | RaiseAle
 
 
 class Proposal(NamedTuple):
-    """Rooms that are held for a request until `deadline_us` (PROP).
+    """Rooms that the server offers for a request and holds until `deadline_us`.
 
     The three tuples of room ids are disjoint. `fit` echoes the request's requirements.
     """
@@ -187,7 +193,7 @@ class Proposal(NamedTuple):
 
 
 class Result(NamedTuple):
-    """The result of a transaction (RES).
+    """The final result of a room request or release.
 
     - `reason`: an English message; for some refusals, a `DetailedReason`
     - `classrooms`, `labs`, `mobile`: the rooms granted (ACCEPTED only)
@@ -225,7 +231,7 @@ class TermResult(NamedTuple):
 
 
 class TermChangeResult(NamedTuple):
-    """The reply to a successful `OpenTerm` or `Correct` (HEC).
+    """The reply to a successful `OpenTerm` or `Correct`.
 
     Each change names the room that was actually assigned.
     """

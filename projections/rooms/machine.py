@@ -1,4 +1,4 @@
-"""The state machine of the rooms application, which the replication kernel runs."""
+"""The state machine of the rooms application: it decides commands and applies events on each replica."""
 
 from __future__ import annotations
 
@@ -70,23 +70,23 @@ class RoomsMachine:
         raise AssertionError(f"not a command of the rooms application: {command!r}")
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
-        """Apply an event to the state, asserting that no room is lost or allocated twice (A14)."""
+        """Apply an event to the state, asserting that no room is lost or allocated twice (requirement A14)."""
         self.inventory.record(event, seq, ts_us)
 
     def next_deadline(self) -> int | None:
-        """Return the log time (µs) at which the next hold expires, or None."""
+        """Return the log time (µs) at which the next unanswered proposal expires, or None."""
         return self.inventory.holds.next_deadline_us()
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
-        """Return up to `events_max` Expired events for overdue holds, earliest deadline first (A9)."""
+        """Return up to `events_max` Expired events for overdue proposals, earliest deadline first (requirement A9)."""
         return [reserve.expiry_of(hold) for hold in self.inventory.holds.due(now_us, events_max)]
 
     def extend(self, by_us: int) -> None:
-        """Postpone all deadlines by `by_us` (R13)."""
+        """Postpone the deadlines of all pending proposals by `by_us` after a server outage (replication rule R13)."""
         self.inventory.holds.extend(by_us)
 
     def to_plain(self) -> Plain:
-        """Return the state as plain data. Equal histories produce equal data regardless of the hash seed (R14)."""
+        """Return the state as plain data. Equal histories produce equal data regardless of the hash seed."""
         return snapshot.save(self.inventory)
 
     def restore(self, plain: Any) -> None:

@@ -1,4 +1,4 @@
-"""Rebuild the state and the request history from the first event, checking every event on the way (A17)."""
+"""Rebuild the state and the request history from the first event, checking every event on the way (requirement A17)."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class VerifiedReplay:
         return first_broken
 
     def _failed_seq(self, batch: Batch) -> int:
-        """Return the event of `batch` at which the latest stage has stopped, or else the batch's first event."""
+        """Return the sequence number of the event in `batch` at which the replay failed, or else of its first event."""
         positions = self.history.seq, self.state.seq, self._rooms.seq
         return next((seq for seq in positions if batch.first_seq <= seq <= batch.last_seq), batch.first_seq)
 

@@ -1,7 +1,7 @@
 """Check a log for allocations that were lost, granted twice or violate another invariant.
 
-The checker is deliberately independent of `inventory` and uses plain sets of room ids, so that a bug in the write model
-is not repeated here. It reads only committed batches and the results that clients observed.
+The checker is deliberately independent of `state.write_model` and uses plain sets of room ids, so that a bug in the
+write model is not repeated here. It reads only committed batches and the results that clients observed.
 """
 
 from __future__ import annotations
@@ -45,8 +45,9 @@ _FACULTY_EVENTS = frozenset({
 class _CheckerCatalog(NamedTuple):
     """The checker's own view of a catalog.
 
-    `order` lists room ids by position, `kinds` covers single rooms, `parts` joined rooms, and `keepers` holds the ids
-    of the faculties that each room is reserved for.
+    `order` lists the room ids in catalog order. `kinds` maps each individual room to `classroom` or `lab`, `parts` maps
+    each joined room (several rooms used as one) to its parts, and `keepers` holds the ids of the faculties that each
+    room is reserved for.
     """
 
     order: list[str]
@@ -95,7 +96,7 @@ class _Allocation:
 
 
 class _Allocations(dict[Transaction, _Allocation]):
-    """Allocations by transaction. `classrooms` and `labs` count the single rooms allocated for the whole week."""
+    """Allocations by transaction, with counts of individual `classrooms` and `labs` allocated for the whole week."""
 
     classrooms = labs = 0
 
@@ -139,7 +140,7 @@ class _Term:
         return bool(allocation.slots and room in self.shared) and not any(map(allocation.meets, self.shared[room]))
 
     def give_back(self, allocation: _Allocation) -> None:
-        """Free an allocation's rooms. A shared room is free when its last allocation ends."""
+        """Free an allocation's rooms. A room that is allocated by the hour is free when its last allocation ends."""
         for room in allocation.every_room():
             others = [earlier for earlier in self.shared.pop(room, ()) if earlier is not allocation]
             if others:
@@ -149,7 +150,7 @@ class _Term:
 
 
 class _ReceiptEvent(NamedTuple):
-    """The logged event that a receipt refers to.
+    """The logged event that a client's receipt (sequence number, epoch and hash) refers to.
 
     `names` maps former room names to current ones, because a retried request is answered with the current names.
     """
@@ -161,10 +162,10 @@ class _ReceiptEvent(NamedTuple):
 
 
 def check_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = ()) -> list[BrokenRule]:
-    """Return the rule violations of a committed log in log order, followed by the receipts that it contradicts.
+    """Check a committed log, and the results that clients `observed`, and return the rule violations.
 
-    The rules are conservation, double-grant, one-outcome, receipt, expiry, actor and reference (points 1, 2, 3, 4, 9
-    and 10 of the checker's list).
+    Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
+    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor and reference.
     """
     seen_all = list(observed)
     checker = RoomsChecker({seen.seq for seen in seen_all})
@@ -178,7 +179,10 @@ def check_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = ()) -> list
 
 
 class RoomsChecker:
-    """Check a log batch by batch. `receipts` holds the sequence numbers that will be passed to `check_seen`."""
+    """Check the allocation invariants of a log, batch by batch.
+
+    `receipts` holds the sequence numbers of the client-observed results that will be passed to `check_seen`.
+    """
 
     def __init__(self, receipts: Set[int] = frozenset()) -> None:
         self.violations: list[BrokenRule] = []
@@ -424,13 +428,13 @@ class RoomsChecker:
                 allocation.deadline_us += by_us
 
     def _keep_if_seen(self, batch: Batch, named: ReceiptMatchKey, names: Mapping[str, str] | None = None) -> None:
-        """Remember the current event if a receipt refers to it."""
+        """Remember the current event if a client's receipt refers to it, so that `check_seen` can compare the two."""
         if self.seq in self._receipts:
             names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
             self._seen_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), named, names)
 
     def check_seen(self, seen: Seen) -> None:
-        """Compare a receipt with the event it refers to: epoch, hash and the result the client observed (point 4)."""
+        """Record a violation unless a result seen by a client matches the logged event's epoch, hash and content."""
         self.seq = seen.seq
         event = self._seen_events.get(seen.seq)
         named, claim = what_was_seen(seen), sentence_of(seen)
@@ -451,7 +455,7 @@ class RoomsChecker:
 
 @lru_cache(maxsize=4_096)
 def _slots_of(hours: tuple[int, ...]) -> frozenset[int]:
-    """Return the slots covered by `hours`, a flat sequence of (first slot, exclusive end slot) pairs."""
+    """Return the five-minute slots covered by `hours`, a flat sequence of (first slot, exclusive end slot) pairs."""
     return frozenset(slot for start in range(0, len(hours), 2) for slot in range(hours[start], hours[start + 1]))
 
 
@@ -467,7 +471,7 @@ def _renamed(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
 
 
 def _catalog_of(adopted: events.CatalogAdopted) -> _CheckerCatalog:
-    """Build the catalog of a CatalogAdopted event. If the event has `words`, its rows hold indexes, not strings."""
+    """Build the checker's catalog from a CatalogAdopted event, resolving indexes into its string table (`words`)."""
     order = [row[0] for row in adopted.rooms]
     kinds, parts = {row[0]: row[1] for row in adopted.rooms}, {}
     if adopted.words:
@@ -489,7 +493,7 @@ def _words(adopted: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
 
 
 def _may_cause(actor: str, record: Any) -> bool:
-    """Return whether an actor may cause an event (A18)."""
+    """Return whether an actor (a faculty, an operator or the system) may cause this event (requirement A18)."""
     if type(record) in _FACULTY_EVENTS:
         return actor == events.faculty_actor(record.faculty_id)
     match record:

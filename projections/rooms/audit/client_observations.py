@@ -1,4 +1,7 @@
-"""Results with receipts that clients observed, for comparison with the events in the log."""
+"""Results that clients received, for comparison with the log.
+
+Each has a receipt: the sequence number, epoch and batch hash of the event that produced it.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ class ObservedResult(NamedTuple):
 class ObservedTermClose(NamedTuple):
     """A term closure observed by a client, with its receipt and the number of rooms and holds that it ended.
 
-    Mobile labs count as classrooms.
+    Mobile labs (classrooms used as labs) count as classrooms.
     """
 
     term: str
@@ -52,7 +55,10 @@ class ObservedTermClose(NamedTuple):
 
 
 class ObservedTermChange(NamedTuple):
-    """A HEC reply observed by a client, with its receipt and, for a correction, its changes."""
+    """A client's observation that a term was opened, given a new room list or corrected.
+
+    It holds the reply's receipt and, for a correction, the room changes.
+    """
 
     term: str
     seq: int
@@ -74,11 +80,11 @@ EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
 
 
 SETTLED: Final = "Settled"
-"""A placeholder for all event types that can produce a HEC reply."""
+"""A placeholder for any event type that answers a command to open a term, replace its rooms or correct them."""
 
 
 class ReceiptMatchKey(NamedTuple):
-    """The facts on which an event and its receipt must agree.
+    """The facts on which a logged event and the result that a client received for it must agree.
 
     `whose` is the transaction or the name of the term. `what` holds the rooms, changes or counts.
     """
@@ -89,7 +95,7 @@ class ReceiptMatchKey(NamedTuple):
 
 
 def what_was_seen(seen: Seen) -> ReceiptMatchKey:
-    """Return the facts that the event named by the receipt must contain."""
+    """Return the facts that the log must contain for a result that a client observed."""
     match seen:
         case ObservedTermChange():
             return ReceiptMatchKey(SETTLED, seen.term, tuple(map(tuple, seen.changes)))

@@ -17,9 +17,10 @@ from projections.rooms.state.write_model import WriteModel
 
 
 def release(state: WriteModel, command: Release) -> Decision:
-    """Release the rooms of a confirmed allocation (A12).
+    """Release the rooms of a confirmed allocation (requirement A12).
 
-    The original request keeps its result (A10). A repeated release gets the first reply, even with a different reason.
+    The original request keeps its result (requirement A10). A repeated release gets the first reply, even with a
+    different reason.
     """
     field = _bad_release_field(command)
     if field is not None:
@@ -43,7 +44,10 @@ def release(state: WriteModel, command: Release) -> Decision:
 
 
 def close_term(state: WriteModel, command: CloseTerm) -> Decision:
-    """Close a term, ending its holds and discarding its transactions (A10). A retry gets the first reply."""
+    """Close a term, ending its holds and discarding its transactions (requirement A10).
+
+    A retry gets the first reply.
+    """
     if not is_text(command.actor) or not is_text(command.term):
         return ReadResult(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
     term = state.terms.get(command.term)
@@ -59,7 +63,7 @@ def close_term(state: WriteModel, command: CloseTerm) -> Decision:
 
 
 def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
-    """Record an alert raised by the server (A13).
+    """Record an alert raised by the server (requirement A13).
 
     An alert about a term is not recorded again until rooms of that term are freed. Other alerts are always recorded.
     """

@@ -1,4 +1,4 @@
-"""Decide corrections (CAM): move allocations, release single rooms, and close or reopen rooms."""
+"""Decide room corrections: move allocations to other rooms, release individual rooms, and close or reopen rooms."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ from projections.rooms.state.write_model import WriteModel
 
 
 class _ResolvedChange(NamedTuple):
-    """A change resolved to its allocation and room positions. `to` is None if released or not chosen yet."""
+    """A requested room change, with its allocation looked up and its room ids converted to catalog positions.
+
+    `to` is None if the room is released, or if its replacement has not been chosen yet.
+    """
 
     change: Change
     request_id: str | bytes
@@ -70,10 +73,10 @@ class _CorrectionRefused(Exception):
 
 
 def correct(state: WriteModel, settings: DecisionSettings, command: Correct) -> Decision:
-    """Decide a CAM, applying either all of its changes or none.
+    """Decide a room correction (moves, closures and reopenings), applying either all of its changes or none.
 
-    A repeated id gets the first reply even if its changes differ (A10), because a client that missed the reply
-    recomputes its changes from the already corrected rooms.
+    A repeated command id gets the first reply even if its changes differ (requirement A10), because a client that
+    missed the reply recomputes its changes from the already corrected rooms.
     """
     transaction_id, name, actor, reason = command[:4]
     if not is_name(transaction_id):
@@ -200,7 +203,7 @@ def _check_free(state: WriteModel, term: Term, scratch: FreeRooms, position: int
 def _choose(
     state: WriteModel, catalog: Catalog, scratch: FreeRooms, moves: list[_ResolvedChange]
 ) -> list[_ResolvedChange]:
-    """Choose a room for each change that names none, starting with the allocation that has the fewest candidates.
+    """Choose a replacement room for each change that names none, starting with the one with the fewest candidates.
 
     Rooms vacated by other such changes are excluded, because they may have the same defect. So are rooms reserved for
     other faculties.

@@ -1,4 +1,4 @@
-"""Decide an operator's command to open a term or replace its room list (ABR)."""
+"""Decide an operator's command to open a term or replace its room list."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ _RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
 
 
 def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) -> Decision:
-    """Decide an ABR: open a term with a room list, or replace the list of an open term.
+    """Decide a command to open a term with a room list, or to replace the room list of an open term.
 
-    - A repeated command gets the first reply (A10). Submitting the term's current list changes nothing.
+    - A repeated command gets the first reply (requirement A10). Submitting the term's current list changes nothing.
     - Occupied rooms must remain in the list.
     - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released.
     """
@@ -87,9 +87,9 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
 
 
 def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
-    """Yield each allocation that has a room which `catalog` removes or changes, with the first such position.
+    """Yield each allocation with a room that the new `catalog` removes or changes, and the first such room's position.
 
-    A room is changed if its kind or its parts differ.
+    A room is changed if its kind (classroom or lab) or the rooms that it combines differ.
     """
     for allocation in state.allocations(term):
         for position in allocation.positions:
@@ -118,7 +118,7 @@ def _must_stay(
 def _sample_refusal(
     state: WriteModel, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
 ) -> QuotaRefusal | None:
-    """Return the reason why the sample rooms cannot be replaced yet, or None."""
+    """Return the reason why a term's built-in sample rooms cannot be replaced yet, or None if they can."""
     for allocation, position in changed:
         if allocation.is_held:
             held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"

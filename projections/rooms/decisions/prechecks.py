@@ -61,7 +61,7 @@ def _newest(state: WriteModel, command: Reserve, term: Term) -> tuple[str, tuple
 def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Requirements) -> str | None:
     """Return the reason why no room, free or not, meets the requirements, or None if one does.
 
-    The reason names the closest match. A classroom may serve as a lab (A7).
+    The reason names the closest match. A classroom may serve as a lab (requirement A7).
     """
     index = index_of(catalog)
     for label in (*fit.needs, *fit.wishes):

@@ -1,4 +1,4 @@
-"""Enforce the quotas in `limits.Quotas`.
+"""Refuse commands that would exceed a quota (`limits.Quotas`), such as the number of open terms.
 
 A quota that frees up by itself produces BUSY, and the client should retry. Any other quota produces LIMIT_REACHED, with
 a message that says how to resolve it.
@@ -84,7 +84,7 @@ def lack_for(
 def lack_for_list(state: WriteModel, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
     """Return the refusal if an operator's command would exceed a quota, otherwise None.
 
-    Operators are not charged to any faculty's share.
+    An operator's commands do not count against any faculty's share of a quota.
     """
     terms_full = len(state.terms) >= bounds.open_terms_max or state.terms_ever >= bounds.terms_ever_max
     lists_full = len(state.catalogs) >= CATALOGS_MAX or len(state.sessions) >= bounds.transactions_max

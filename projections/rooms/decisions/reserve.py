@@ -1,4 +1,4 @@
-"""Decide room requests (SOL) and answers to proposals (ACK).
+"""Decide room requests, and the faculties' acceptance or rejection of proposed rooms.
 
 Each function returns the events that a command causes, or a reply without events. None of them modifies the state, and
 invalid input is refused rather than raised.
@@ -61,10 +61,10 @@ class DecisionSettings:
 
 
 def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
-    """Decide a SOL: propose rooms or deny the request (A7).
+    """Decide a room request: propose rooms or deny it (requirement A7).
 
-    A repeated request gets the same proposal while it is pending, and its result afterwards (A10), even if it was
-    decided by an older version or under another configuration.
+    A repeated request gets the same proposal while it is pending, and its result afterwards (requirement A10), even if
+    it was decided by an older version or under another configuration.
     """
     field = bad_field(command)
     if field is not None:
@@ -103,10 +103,10 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
 
 
 def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
-    """Decide an ACK: confirm or free the rooms of a proposal (A8).
+    """Decide a faculty's answer to a proposal: confirm the rooms or free them (requirement A8).
 
-    An ACK at or after the deadline is too late, even if the expiration has not been logged yet (A9). Later ACKs get the
-    first result (A10).
+    An answer at or after the deadline is too late, even if the expiration has not been logged yet (requirement A9).
+    Repeated answers get the first result (requirement A10).
     """
     transaction_id = command.transaction_id
     request_id = request_id_of(transaction_id)
@@ -134,12 +134,15 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
 
 
 def timed_out(transaction_id: str) -> Result:
-    """Return the result of an expired hold (A9). Servers also push it to the client when `Expired` is committed."""
+    """Return the result for a proposal that was not answered in time (requirement A9).
+
+    Servers also push this result to the client when the `Expired` event is committed.
+    """
     return Result(transaction_id, commands.CANCELED, commands.ACK_TIMEOUT, "no answer came before the deadline")
 
 
 def expiry_of(hold: Hold) -> Event:
-    """Return the event that ends an expired hold."""
+    """Return the `Expired` event that frees the rooms of an unanswered proposal."""
     return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
 
 
@@ -160,7 +163,7 @@ def _bad_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) 
 
 
 def bad_field_result(transaction_id: str, field: str) -> Result:
-    """Return a BAD_FIELD refusal for the field with this wire name."""
+    """Return a BAD_FIELD refusal for a field with an invalid value, given its name in the wire format."""
     return invalid(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
 
 
@@ -221,7 +224,7 @@ def _repeat_finished(state: WriteModel, command: Reserve, stored: TransactionOut
 
 
 def _compared(command: Reserve) -> _Compared:
-    """Return the values that must match in a repeated request. The faculty is already part of the lookup key."""
+    """Return the values that distinguish a retry from a different request with the same faculty and transaction id."""
     return command.program_id, command.term, command.classrooms, command.labs, command.partial, command.fit or ANY
 
 
@@ -279,8 +282,8 @@ def _propose(
 ) -> Accepted | Refused:
     """Choose rooms for a new request, or deny it.
 
-    Expirations are logged in batches (R13), although the rooms of an overdue hold count as free (A9). While any hold is
-    overdue, a request that finds too few rooms gets BUSY instead of a denial.
+    An unanswered proposal loses its rooms at its deadline (requirement A9), but expirations are logged in batches,
+    slightly later. While any are pending, a request that finds too few rooms gets BUSY instead of a denial.
     """
     actor = faculty_actor(command.faculty_id)
     new_events = _registrations(state, command, actor, request_id)
@@ -319,7 +322,7 @@ def _propose(
 
 
 def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
-    """Return the events that register a faculty and a program on their first request (A21).
+    """Return the events that register a faculty and a program on their first request (requirement A21).
 
     A program is also logged again whenever its name differs from that of its previous request.
     """
@@ -352,7 +355,7 @@ def adopting(state: WriteModel, catalog: Catalog, actor: str, request_id: str | 
 
 
 def _shortages(command: Reserve, chosen: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
-    """Return the codes of the shortage alerts that a selection triggers (A13).
+    """Return the codes of the room shortage alerts that a request's chosen rooms trigger (requirement A13).
 
     An alert stays active until rooms of the term are freed. Labs do not count as exhausted if there are free labs that
     merely fail the request's requirements.

@@ -61,7 +61,7 @@ _RULES: Final = {
 
 
 def name_on_wire(attribute: str) -> str:
-    """Return the wire name of a field of `Requirements`."""
+    """Return the name that a field of `Requirements` has in the wire format."""
     return next((name for name, english in _ENGLISH.items() if english == attribute), attribute)
 
 
@@ -87,12 +87,15 @@ def conflict_reason(fields: Iterable[str]) -> str:
 
 
 def cut(sentence: str) -> str:
-    """Truncate a message to the maximum length of a reason."""
+    """Truncate a message to the maximum length of a refusal's `reason`."""
     return sentence if len(sentence) <= TEXT_CHARS_MAX else f"{sentence[: TEXT_CHARS_MAX - 1]}…"
 
 
 def term_reason(before: str, term: str, after: str, terms: Iterable[str] = ()) -> str:
-    """Build the message "BEFORE TERM AFTER: TERMS", listing as many of `terms` as fit into a reason."""
+    """Build a refusal message about a term, followed by a list of other terms.
+
+    The format is "`before` `term` `after`: `terms`", with as many of `terms` as fit the length limit.
+    """
     name = term if len(term) <= _NAME_CHARS_MAX else f"{term[: _NAME_CHARS_MAX - 1]}…"
     reason, separator = f"{before} {name} {after}", ": "
     assert len(reason) + _MORE_CHARS <= TEXT_CHARS_MAX, "the message is too long to append a list"
@@ -111,7 +114,7 @@ def is_text(value: str) -> bool:
 
 
 def bad_field(command: Reserve) -> str | None:
-    """Return the wire name of the first invalid field, or None."""
+    """Return the wire-format name of a request's first invalid field, or None if all are valid."""
     if not 0 <= command.classrooms <= ROOMS_PER_REQUEST_MAX or not (command.classrooms or command.labs):
         return "salones"
     if not 0 <= command.labs <= ROOMS_PER_REQUEST_MAX:

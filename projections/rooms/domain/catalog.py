@@ -1,4 +1,4 @@
-"""Rooms, buildings and the catalog that lists them (A1), and the row format in which events store a catalog.
+"""Rooms, buildings, the catalog that lists them (requirement A1), and the format in which events store a catalog.
 
 A room has a stable id, a kind, a building, a capacity and features.
 
@@ -95,12 +95,12 @@ PLAIN_FIELDS: Final = 4
 
 
 def plain_rows(rooms: Iterable[Room]) -> CatalogRows:
-    """Serialize rooms in the version 1 format, which has no labels, parts or `kept_for`."""
+    """Serialize rooms in the version 1 format, which omits labels, joined rooms and faculty restrictions."""
     return CatalogRows(tuple(room[:PLAIN_FIELDS] for room in rooms))
 
 
 def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
-    """Serialize rooms in the string table format, which can hold every field."""
+    """Serialize rooms with all their fields, storing each repeated string once in a string table."""
     words: dict[str, int] = {}
     place = {room.id: position for position, room in enumerate(rooms)}
     rows = tuple(
@@ -124,7 +124,7 @@ def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int
 
 
 def rooms_of(rows: CatalogRows) -> tuple[Room, ...]:
-    """Deserialize rooms from either format."""
+    """Deserialize rooms that were stored by `plain_rows` or `rows_of`."""
     rooms, words, _, kept = rows
     if not words:
         return tuple(Room(*row) for row in rooms)
@@ -140,14 +140,17 @@ def rooms_of(rows: CatalogRows) -> tuple[Room, ...]:
 
 
 def positions_in(rooms: int) -> Iterator[int]:
-    """Yield the positions in a bitmask of rooms, in ascending order."""
+    """Yield the catalog position of each room in a bitmask, in ascending order."""
     while rooms:
         yield (rooms & -rooms).bit_length() - 1
         rooms &= rooms - 1
 
 
 class Building(NamedTuple):
-    """The single rooms of a building. Both bitmasks are shifted right by `base`, the position of its first room."""
+    """A building's classrooms and labs, as bitmasks with one bit per room. Joined rooms are excluded.
+
+    Both bitmasks are shifted right by `base`, the catalog position of the building's first room.
+    """
 
     name: str
     base: int
@@ -167,7 +170,8 @@ class CatalogInvalid(ValueError):
 class Catalog:
     """An immutable list of rooms with precomputed bitmasks for fast searches.
 
-    Create one with `listed`, `of`, `relisted` or `from_rows`.
+    Create one with `listed`, `of`, `relisted` or `from_rows`. A position is a room's index in the catalog. A joined
+    room combines several single rooms.
 
     - `rooms`, `ids`: indexed by position, including joined and missing rooms
     - `missing`: positions of rooms that were removed from the term; they are never allocated
@@ -204,7 +208,7 @@ class Catalog:
 
     @staticmethod
     def listed(rooms: Iterable[Room]) -> Catalog:
-        """Build a catalog that keeps the order of `rooms`, with joined rooms last. Raises CatalogInvalid."""
+        """Build a catalog in the order of `rooms`, with joined (combined) rooms last. Raises CatalogInvalid."""
         return _validate_and_build(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
 
     @staticmethod
@@ -240,7 +244,10 @@ class Catalog:
         return _validate_and_build((*rooms, *offered.values()), missing)
 
     def has_still(self, position: int, before: Catalog) -> bool:
-        """Return whether the room at `position` still exists with the same kind and parts as in `before`."""
+        """Return whether the room at `position` in the older catalog `before` is still listed and unchanged.
+
+        Only its kind (classroom or lab) and the rooms that it combines are compared.
+        """
         kind, parts = self.rooms[position].kind, self.bits[position]
         return position not in self.missing and (kind, parts) == (before.rooms[position].kind, before.bits[position])
 
@@ -253,15 +260,18 @@ class Catalog:
 
     @property
     def single(self) -> Sequence[Room]:
-        """The rooms that have not been removed from the term, excluding joined rooms."""
+        """The individual rooms still in the term, without joined rooms (combinations of several rooms)."""
         return [room for room in self.offered if not room.parts]
 
     def singles(self, positions: tuple[int, ...]) -> int:
-        """Count the single rooms at `positions`. A joined room counts once for each of its parts."""
+        """Count the individual rooms at these catalog positions.
+
+        A joined room counts once per room that it combines.
+        """
         return sum(len(self.rooms[position].parts) or 1 for position in positions)
 
     def open_to(self, faculty_id: int) -> int:
-        """Return the bitmask of rooms that a faculty may use. Bits beyond the last position are also set."""
+        """Return the bitmask of rooms that a faculty may use. Bits beyond the last room are also set."""
         return ~self.kept | self.kept_for.get(faculty_id, 0)
 
     def keepers(self, rooms: int) -> tuple[str, ...]:
@@ -280,11 +290,11 @@ class Catalog:
         return _rows(self.rooms, self.missing)
 
     def names(self, positions: tuple[int, ...]) -> tuple[str, ...]:
-        """Return the ids of the rooms at `positions`."""
+        """Return the ids of the rooms at these catalog positions."""
         return tuple(map(self.ids.__getitem__, positions)) if positions else ()
 
     def mask(self, positions: Iterable[int]) -> int:
-        """Return the bitmask of the single rooms occupied by the rooms at `positions`."""
+        """Return the bitmask of the rooms at these catalog positions, with joined rooms expanded into their parts."""
         bits = self.bits
         rooms = 0
         for position in positions:
@@ -333,7 +343,7 @@ def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
 
 
 def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
-    """Yield an error message for each invalid joined room, ignoring missing rooms."""
+    """Yield an error message for each invalid joined room (a combination of rooms), ignoring removed rooms."""
     offered = [room for position, room in enumerate(rooms) if position not in missing]
     single = {room.id: room for room in offered if not room.parts}
     for room in offered:
@@ -444,7 +454,7 @@ def room_fault(room: Room, seats: str | None = None) -> str | None:
 
 @cache
 def default_catalog() -> Catalog:
-    """Return the sample catalog: 380 classrooms and 60 labs in 10 buildings (A1).
+    """Return the sample catalog: 380 classrooms and 60 labs in 10 buildings (requirement A1).
 
     The ids are B01-C01 … B10-C38 and B01-L01 … B10-L06.
     """

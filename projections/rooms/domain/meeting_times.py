@@ -43,7 +43,7 @@ _MEETING: Final = re.compile(rf"({'|'.join(DAYS)}) (\d\d):([0-5][05])-(\d\d):([0
 
 
 def week_set(numbers: Iterable[int]) -> Weeks:
-    """Return the bitmask of the given week numbers."""
+    """Return a bitmask with one bit for each of the given week numbers."""
     weeks = 0
     for number in numbers:
         weeks |= 1 << number - 1
@@ -51,7 +51,7 @@ def week_set(numbers: Iterable[int]) -> Weeks:
 
 
 def each_week(weeks: Weeks) -> Sequence[Weeks]:
-    """Split a bitmask into single-week bitmasks, in ascending order."""
+    """Split a bitmask of weeks into single-week bitmasks, in ascending order."""
     found = []
     while weeks:
         found.append(weeks & -weeks)
@@ -93,22 +93,22 @@ def are_weeks(weeks: Weeks) -> bool:
 
 
 def meetings(hours: Hours) -> Iterator[tuple[int, int]]:
-    """Yield the start slot and the exclusive end slot of each meeting."""
+    """Yield each meeting's start and exclusive end, counted in five-minute slots from Monday 00:00."""
     return zip(hours[::2], hours[1::2], strict=False)
 
 
 def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
-    """Restrict meeting times to the given weeks; 0 leaves them unrestricted."""
+    """Restrict meeting times to a bitmask of term weeks; 0 leaves them unrestricted."""
     return (*hours, weeks) if weeks else hours
 
 
 def weeks_in(hours: Hours) -> Weeks:
-    """Return the weeks in which the meetings take place; 0 means every week."""
+    """Return the bitmask of the term weeks in which the meetings take place; 0 means every week."""
     return hours[-1] if len(hours) % 2 else 0
 
 
 def slots(hours: Hours) -> Iterator[int]:
-    """Yield every slot of every meeting."""
+    """Yield the number of every five-minute slot of the week that the meetings cover."""
     return chain.from_iterable(starmap(range, meetings(hours)))
 
 
@@ -133,12 +133,12 @@ def do_meet(one: Hours, other: Hours) -> bool:
 
 
 def slots_in_common(one: Hours, other: Hours) -> int:
-    """Count the weekly slots that two sets of meeting times share, ignoring the weeks in which they apply."""
+    """Count the five-minute slots that two sets of meeting times share, ignoring their term weeks."""
     return (_bits(one) & _bits(other)).bit_count()
 
 
 def _bits(hours: Hours) -> int:
-    """Return the slots as a bitmask."""
+    """Return a bitmask with one bit for each five-minute slot of the week that the meetings cover."""
     bits = 0
     for start, end in meetings(hours or (0, SLOTS_A_WEEK)):
         bits |= (1 << end) - (1 << start)
@@ -164,7 +164,7 @@ def _times(start: int, end: int) -> str:
 
 
 def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
-    """Map each pair of start and end slots, counted from midnight, to the days that have a meeting at that time."""
+    """Group meetings by time of day: map (start, end), in five-minute slots from midnight, to their weekdays."""
     days = defaultdict[tuple[int, int], list[int]](list)
     for start, end in meetings(hours):
         day, begins = divmod(start, SLOTS_A_DAY)

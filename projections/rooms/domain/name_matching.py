@@ -53,7 +53,7 @@ def term_spelling(term: str) -> str:
 
 
 def are_alike(one: str, other: str) -> bool:
-    """Return whether two program names normalize alike, or one is a course code with which the other starts."""
+    """Return whether two program names are equal once normalized, or one is a course code that begins the other."""
     shorter, longer = sorted((spelling(one), spelling(other)), key=len)
     if shorter == longer:
         return True
@@ -78,13 +78,13 @@ class SimilarNameIndex:
 
 
 def _first_word(name: str) -> str:
-    """Return the normalized first word or course code, which all similar names share."""
+    """Return a name's normalized first word or course code. Similar names share it, so it serves as the index key."""
     word = re.match(r"[^\W_]*", spelling(name))
     return "" if word is None else word.group()
 
 
 def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> dict[str, str]:
-    """Return the definite renames as a map from old to new room ids.
+    """Return the rooms that a new room list certainly renames, as a map from old to new ids.
 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
     importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
@@ -104,7 +104,7 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
 def perhaps_renamed(
     before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
 ) -> dict[str, str]:
-    """Guess new ids for those of `rooms` that are missing from the new list. `known` is the result of `renamed`."""
+    """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`renamed`)."""
     removed, new = _differing(before, listed)
     buildings = {room.building for room in listed.offered}
     left = {name: room for name, room in new.items() if name not in known.values()}
@@ -123,7 +123,7 @@ def perhaps_renamed(
 
 
 def _differing(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
-    """Return the removed rooms and the added rooms, each keyed by id."""
+    """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
     old, new = ({room.id: room for room in catalog.offered} for catalog in (before, listed))
     return (
         {name: room for name, room in old.items() if name not in new},
@@ -137,7 +137,10 @@ def _number(room: Room) -> str:
 
 
 def _are_alike(one: str, other: str) -> bool:
-    """Return whether two ids contain the same numbers or, if `one` has none, one contains all words of the other."""
+    """Return whether two room ids probably name the same room.
+
+    They must contain the same numbers. If `one` has no numbers, either id must contain all words of the other.
+    """
     if numbers := _NUMBERS.findall(spelling(one)):
         return numbers == _NUMBERS.findall(spelling(other))
     words, others = (set(_WORDS.findall(spelling(name))) for name in (one, other))

@@ -37,7 +37,7 @@ class Requirements(NamedTuple):
 
     @property
     def times(self) -> Hours:
-        """The meeting times, restricted to `weeks`."""
+        """The weekly meeting times combined with the term weeks in which they apply."""
         return in_weeks(self.hours, self.weeks)
 
     @property

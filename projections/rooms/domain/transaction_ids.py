@@ -1,4 +1,4 @@
-"""The stored form of transaction ids, and the keys used to look transactions up (A10)."""
+"""The stored form of transaction ids, and the keys used to look transactions up (requirement A10)."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ def transaction_id_of(request_id: str | bytes) -> str:
 
 
 def act_key(actor: str, request_id: str | bytes) -> bytes:
-    """Return the lookup key of an administrative command, such as a correction. It never equals a `session_key`."""
+    """Return the key under which an operator's command, such as a correction, is stored to detect retries.
+
+    It never collides with the key of a room request (`session_key`).
+    """
     named = request_id if isinstance(request_id, bytes) else request_id.encode()
     return _ACT_KEY + blake2b(actor.encode() + b"\0" + named, digest_size=_DIGEST_BYTES).digest()
 
@@ -59,7 +62,10 @@ def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
 
 
 def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | bytes]:
-    """Return the faculty id and request id of a `session_key`. `long_ids` maps digest keys to their request ids."""
+    """Decode a `session_key` into its faculty id and request id.
+
+    The key of a long request id contains only a digest; `long_ids` maps such keys to their ids.
+    """
     faculty_id, named = int.from_bytes(key[1:5], "big"), key[5:]
     if not key[0]:
         return faculty_id, named

@@ -60,7 +60,7 @@ class EventExporter:
             }
 
     def rows(self, batch: Batch, encode: Callable[[Any], str]) -> Iterator[Row]:
-        """Yield the events of the next batch as rows, with each body encoded as JSON by `encode`.
+        """Yield the events of the next batch as tuples, with each body encoded as JSON by `encode`.
 
         This is faster than encoding the output of `feed`, because frequent events are formatted without building a
         dict. Raises UnknownEvent.
@@ -83,7 +83,7 @@ class EventExporter:
         self._next_seq = batch.last_seq + 1
 
     def _text(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
-        """Return `encode(self._body(entry, ts_us))`, with a fast path for Reserved and Confirmed."""
+        """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
         if entry.application != NAME or entry.type not in (events.Reserved.__name__, events.Confirmed.__name__):
             return encode(self._body(entry, ts_us))
         record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))

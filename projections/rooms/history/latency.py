@@ -1,9 +1,9 @@
-"""A read model of request latencies, built from the log and from the measurements of processes (A19).
+"""A read model of request latencies, built from the log and from the measurements of processes (requirement A19).
 
 Each request is one row with three sources, which may arrive in any order. The log provides the request and its result.
-Servers and faculties provide the duration of each leg (`LatencySample`, in the order of their numbers). The program
-provides the reply that it received (`FinalReply`). Timestamps are µs since boot on a single host. A duration is None if
-no process measured it.
+Servers and faculties provide the duration of each leg, such as from request to proposal (`LatencySample`, in serial
+order). The program provides the reply that it received (`FinalReply`). Timestamps are µs since boot on a single host. A
+duration is None if no process measured it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
 
 LEGS: Final = ("sol_prop", "ack_res", "sol_res", "program")
-"""The measured intervals: SOL to PROP, ACK to RES, SOL to RES, and from a program's request to its reply."""
+"""The measured intervals: request to proposal, answer to result, request to result, and a program's whole wait."""
 
 SERVER: Final = "server"
 FACULTY: Final = "faculty"
@@ -43,7 +43,7 @@ MeasuredResult: TypeAlias = tuple[str, str, str, int, int, str, int, int, str]
 
 
 class LatencySample(NamedTuple):
-    """One latency measurement: the duration of one leg of a request, as seen by one process.
+    """One latency measurement: how long a process saw one leg of a request take, such as request to proposal.
 
     - `number`: a serial number within that process
     - `ended_us`, `us`: the time since boot at which the leg ended, and its duration
@@ -94,7 +94,7 @@ class FinalReply(NamedTuple):
 
 
 class FailoverTiming(NamedTuple):
-    """The duration of a failover (R5), in three phases.
+    """The duration of a failover (replication rule R5), in three phases.
 
     `detect_ms` is how long the old primary was silent, `promote_ms` lasts from then until the first batch of the new
     epoch, and `first_event_ms` from that batch until the first client event. `ts_us` is the log time of that batch.
@@ -111,7 +111,7 @@ class FailoverTiming(NamedTuple):
 
 @dataclass(slots=True)
 class RequestLatency:
-    """One request, with its result and the duration of each leg.
+    """One request, with its result and the duration of each step (leg) on the server, faculty and program.
 
     - `ended`: the status in the log
     - `told`: the status that the program received
@@ -160,13 +160,13 @@ COLUMNS: Final = tuple(column.name for column in fields(RequestLatency))
 
 
 def key_of(request_id: str | bytes) -> bytes:
-    """Return the key of a row: the 16 bytes of a UUID, or the first 16 bytes of the SHA-256 of any other id."""
+    """Return a transaction id's 16-byte lookup key: the UUID's bytes, or a truncated SHA-256 for any other id."""
     return request_id if isinstance(request_id, bytes) else sha256(request_id.encode()).digest()[:KEY_BYTES]
 
 
 @dataclass(slots=True)
 class ReadPosition:
-    """The read position: the `seq` and `hash` of the last batch, and the last serial number of each source."""
+    """How far the latency model has read: the last batch's `seq` and `hash`, and each process's last sample number."""
 
     seq: int = 0
     hash: bytes = GENESIS_HASH
@@ -250,9 +250,10 @@ class LatencyReadModel:
     # -- Measurements
 
     def take(self, source: LatencySource, timing: LatencySample) -> None:
-        """Add a measurement.
+        """Add a latency measurement to its request's row.
 
-        For a retried request the first one is kept, since it starts with the program's attempt.
+        For a retried request the first measurement of each leg is kept, because it starts at the program's first
+        attempt.
         """
         if timing.number <= self.checkpoint.numbers.get(source, 0):
             return
@@ -274,7 +275,7 @@ class LatencyReadModel:
                 row.told, row.code = timing.status, timing.code or (row.code if timing.status == row.ended else None)
 
     def tell(self, told: FinalReply) -> None:
-        """Record the reply that a program received. It overrides the other sources."""
+        """Record the reply that a program received, overriding what the log and the measurements say about it."""
         row = self._row_of(told.faculty_id, request_id_of(told.transaction_id))
         row.program = told.program
         row.term, row.pattern = told.term or row.term, told.pattern
@@ -328,9 +329,10 @@ class LatencyReadModel:
 
 
 def _take_from_server(row: RequestLatency, server: str, timing: LatencySample) -> None:
-    """Add a server's measurement.
+    """Add a server's latency measurement to a request's row.
 
-    The SOL to RES time is known only if one server handled both messages, so it is missing after a failover.
+    The time from request to result (`sol_res`) is known only if one server handled the whole transaction, so it is
+    missing after a failover.
     """
     match timing.leg:
         case "sol_prop" if row.server_sol_prop_us is None:

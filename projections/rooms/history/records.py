@@ -66,7 +66,7 @@ class ReleaseRecord(NamedTuple):
 
 
 class OccupiedRoom(NamedTuple):
-    """An occupied room's position and the row of the occupying request.
+    """An occupied room's catalog position, and the occupying request's index (`row`) in `RequestHistory`.
 
     `waits` is true for a pending proposal, and `mobile` for a classroom that serves as a lab.
     """
@@ -78,7 +78,7 @@ class OccupiedRoom(NamedTuple):
 
 
 class MoveRecord(NamedTuple):
-    """A correction that moved a request from position `room` to `to`, or released `room` if `to` is None."""
+    """A correction that moved a request from `room` to `to` (catalog positions), or released `room` if `to` is None."""
 
     seq: int
     row: int
@@ -101,7 +101,7 @@ class InternedValues(Generic[_Value]):
         return number
 
     def number_of(self, make: Callable[..., _Value], fields: Any) -> int:
-        """Return the number of the named tuple `make(*fields)`, creating it only if it is new."""
+        """Return the index in `values` of the named tuple `make(*fields)`, creating it only if it is new."""
         number = self._numbers.get(fields)
         return self.number(make(*fields)) if number is None else number
 
@@ -115,7 +115,10 @@ Once = InternedValues
 
 
 class RoomReassignment(NamedTuple):
-    """A correction that assigned a room to a request or removed it. `mark` is encoded as in `TermRoomHistory.given`."""
+    """A correction that gave a room to a request or took it away.
+
+    `mark` is twice the request's index in `RequestHistory`, plus one if the room is a classroom used as a lab.
+    """
 
     seq: int
     mark: int
@@ -178,16 +181,16 @@ class TermRoomHistory:
 
     @property
     def last_seq(self) -> int | None:
-        """The last event before the term was closed; None while it is open."""
+        """The sequence number of the last event before the term was closed; None while it is open."""
         return None if self.closed_seq is None else self.closed_seq - 1
 
     @property
     def relisted_seqs(self) -> list[int]:
-        """The events that replaced the catalog."""
+        """The sequence numbers of the events that replaced the term's catalog."""
         return [seq for seq, _ in self._catalogs[1:]]
 
     def position_of(self, room: str) -> int | None:
-        """Return the position of the room with this current or former name, or None if the term never had one."""
+        """Return the catalog position of the room with this current or former name, or None if there is none."""
         return self.catalog.ids.index(room) if room in self.catalog.ids else self.former.get(room)
 
     def catalog_at(self, seq: int) -> Catalog:
@@ -208,7 +211,7 @@ class TermRoomHistory:
         return self._closings[max(bisect_right(self._closings, seq, key=itemgetter(0)) - 1, 0)][1]
 
     def closed_since(self, position: int) -> int | None:
-        """Return the event that closed a room, or None if the room is not closed now."""
+        """Return the sequence number of the event that closed a room, or None if the room is not closed now."""
         since = None
         for seq, closed in self._closings:
             since = (since or seq) if closed >> position & 1 else None
@@ -219,5 +222,8 @@ class TermRoomHistory:
         self._closings.append((seq, (self._closings[-1][1] | closed) & ~reopened))
 
     def marks(self, position: int) -> Iterator[tuple[int, int]]:
-        """Yield (event, mark) for each correction that moved a request into this room."""
+        """Yield (sequence number, mark) for each correction that moved a request into the room at `position`.
+
+        A mark is twice the request's index in `RequestHistory`, plus one if the room is a classroom used as a lab.
+        """
         return ((seq, mark) for seq, mark, is_given in self.moved.get(position, ()) if is_given)

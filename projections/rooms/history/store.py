@@ -118,7 +118,7 @@ class RequestHistory:
         self.kinds = bytearray()
         """For each event, an index into KINDS."""
         self.subjects = array("I")
-        """For each event, its request's row or, for a note, an index into `notes.values`."""
+        """For each event, its request's row or, if it has no request, an index into `notes.values`."""
         self.corrected: dict[int, set[int]] = {}
         """The current room positions of each corrected request, by row."""
         self.moves: list[MoveRecord] = []
@@ -209,7 +209,7 @@ class RequestHistory:
         return NOTE, self.notes.number(NonRequestEvent(entry.type, entry.actor, tuple(body.items())))
 
     def _decide(self, entry: LogEntry, record: Any) -> int:
-        """Add a row for a Reserved or Denied event, and return it."""
+        """Add a request to the history for a Reserved or Denied event, and return its row index."""
         row, request_id, is_held = len(self.decided), entry.request_id, type(record) is events.Reserved
         faculty_id, program_id, term_number, classrooms, labs, partial, policy = record[:7]
         term, hold_ms = self._term_names[term_number], record.hold_ms if is_held else 0
@@ -245,7 +245,7 @@ class RequestHistory:
             term.shared.update(positions)
 
     def _end(self, entry: LogEntry, record: Any) -> int:
-        """Record a confirmation, rejection, expiry or release, and return the row of its request."""
+        """Record a confirmation, rejection, expiry or release, and return the row index of its request."""
         transaction = record.faculty_id, entry.request_id
         row = self._active_rows[transaction]
         self.result[row] = _ENDINGS[entry.type]
@@ -259,7 +259,7 @@ class RequestHistory:
         return row
 
     def _correct(self, corrected: events.Corrected) -> dict[str, Any]:
-        """Apply a correction and return the fields for its note."""
+        """Apply a room correction, and return a summary of it for the event list (`NonRequestEvent.body`)."""
         term = self.terms[self._term_names[corrected.number]]
         mobile = {(holder.position, holder.row) for holder in self.holders(term, self.seq - 1) if holder.mobile}
         for faculty_id, request_id, room, _ in corrected.changes:
@@ -296,7 +296,7 @@ class RequestHistory:
         return term.name
 
     def _transaction(self, row: int) -> tuple[int, str | bytes]:
-        """Return a request's key in `_active_rows`."""
+        """Return the faculty id and request id of the request at this row index."""
         request_id = self._texts.get(row) or bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
         return self.asker_of(row).faculty_id, request_id
 
@@ -334,23 +334,23 @@ class RequestHistory:
     # -- rows
 
     def row_of(self, decided_seq: int) -> int | None:
-        """Return the row of the request decided by this event, or None."""
+        """Return the row index of the request that this event proposed rooms for or denied, or None."""
         row = self.rows_until(decided_seq) - 1
         return row if row >= 0 and self.decided[row] == decided_seq else None
 
     def rows_until(self, seq: int) -> int:
-        """Return the number of requests decided up to event `seq`. They occupy the first rows."""
+        """Return the number of requests decided up to event `seq`, which is also the row index of the next one."""
         return bisect_right(self.decided, seq)
 
     def rows_with(self, transaction_id: str) -> Iterator[int]:
-        """Yield the rows of all requests with this transaction id."""
+        """Yield the row indexes of all requests with this transaction id."""
         key, at = key_of(request_id_of(transaction_id)), -1
         while (at := self._keys.find(key, at + 1)) >= 0:
             if at % KEY_BYTES == 0:
                 yield at // KEY_BYTES
 
     def wish_of(self, row: int) -> RequestDetails:
-        """Return the details of a request."""
+        """Return what the request at this row index asked for."""
         return self.wishes.values[self.wish[row]]
 
     def asker_of(self, row: int) -> Requester:
@@ -366,7 +366,7 @@ class RequestHistory:
         return self._texts.get(row) or transaction_id_of(bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)]))
 
     def chosen(self, row: int) -> RoomSelection:
-        """Return the positions of the proposed rooms; empty for a denial."""
+        """Return the catalog positions of the rooms proposed to a request; empty for a denial."""
         at, rooms = self._rooms_at[row], self._rooms
         classrooms, labs, mobile = rooms[at : at + 3]
         positions = tuple(rooms[at + 3 : at + 3 + classrooms + labs + mobile])
@@ -401,17 +401,20 @@ class RequestHistory:
                     yield OccupiedRoom(position, row, not 0 < self.answered[row] <= seq, bool(is_mobile))
 
     def _newest(self, given: Sequence[int], moved: Sequence[RoomReassignment]) -> Sequence[int]:
-        """Return the mark of an unshared room's latest occupant, if any, whether by proposal or by correction."""
+        """Return the latest occupant, if any, of a room that is allocated for whole weeks.
+
+        It got the room by proposal (`given`) or by correction (`moved`), and is encoded as in `TermRoomHistory.given`.
+        """
         if moved and (not given or moved[-1].seq > self.decided[given[0] // 2]):
             return [moved[-1].mark] if moved[-1].is_given else ()
         return given
 
     def note(self, seq: int) -> NonRequestEvent | None:
-        """Return the note for event `seq`, or None if the event concerns a request."""
+        """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
         return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
 
     def rows_after(self, seq: int) -> set[int]:
-        """Return the rows of the requests that have events after `seq`."""
+        """Return the row indexes of the requests that have events after `seq`."""
         return {row for kind, row in zip(self.kinds[seq:], self.subjects[seq:], strict=True) if kind}
 
     # -- batches
@@ -437,18 +440,21 @@ class RequestHistory:
         return self.epochs[bisect_right(self.epochs, seq, key=itemgetter(0)) - 1][1]
 
     def deadline_us(self, row: int) -> int:
-        """Return the log time by which a proposal must be answered, including extensions for server outages (R13)."""
+        """Return the log time by which a proposal must be answered, including extensions for server outages."""
         decided, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
         prolonged_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided)
         return self.ts_us(decided) + hold_us + prolonged_us
 
     def _extended_us(self, seq: int) -> int:
-        """Return the cumulative deadline extension up to event `seq`."""
+        """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""
         return self._extensions[bisect_right(self._extensions, seq, key=itemgetter(0)) - 1][1]
 
 
 def _sharing(given: Sequence[int], moved: Sequence[RoomReassignment]) -> Iterable[int]:
-    """Return the marks of the requests assigned to a shared room, except those that a correction moved out."""
+    """Return the requests assigned to a room that is allocated by the hour, except those moved out by a correction.
+
+    Each request is encoded as an integer, as in `TermRoomHistory.given`.
+    """
     marks = dict.fromkeys(given)
     for handover in moved:
         if handover.is_given:

@@ -45,7 +45,7 @@ class ImportedRequest(NamedTuple):
 
 
 class SupersededAllocation(NamedTuple):
-    """A section's allocation with meeting times that no longer matches any row of the import file."""
+    """A course section's existing allocation whose meeting times no longer match any row of the import file."""
 
     transaction_id: str
     faculty_id: int
@@ -56,7 +56,7 @@ class SupersededAllocation(NamedTuple):
 def rooms_not_in_list(
     asked: Container[TransactionKey], inventory: WriteModel, term: Term
 ) -> Mapping[Group, Sequence[SupersededAllocation]]:
-    """Return the confirmed allocations with meeting times, by section, except those of the requests in `asked`."""
+    """Return, by course section, the confirmed timed allocations that the import file (`asked`) does not request."""
     by_section = defaultdict[Group, list[SupersededAllocation]](list)
     for faculty_id, request_id, program_id, positions, is_held, hours in inventory.allocations(term):
         if hours and not is_held and (faculty_id, request_id) not in asked:
@@ -164,7 +164,7 @@ class ImportPreview:
         return self._machine.inventory.finished(wish.faculty_id, request_id_of(wish.transaction_id))
 
     def _latest(self, wish: ImportedRequest) -> ImportedRequest:
-        """Return the request with its most recent transaction id.
+        """Return an imported request with the transaction id under which it was last sent.
 
         A request with meeting times gets a new id each time it is resent after its rooms were released.
         """
@@ -178,10 +178,11 @@ class ImportPreview:
     def _find_superseded(
         self, wishes: Sequence[ImportedRequest], term: str, changed: str | None
     ) -> tuple[Sequence[ImportedRequest], Mapping[str, Sequence[SupersededAllocation]]]:
-        """Return the requests, and the superseded allocations by the transaction id of the request that replaces them.
+        """Match the requests of an edited import file to the earlier allocations that they replace.
 
-        A request whose rooms were released counts as new if its section now has other rooms, because that means an edit
-        to the file was reverted.
+        Return the requests, and the replaced allocations by the replacing request's transaction id. A request whose
+        rooms were released counts as new if its section now has other rooms, because that means an edit to the file was
+        reverted.
         """
         opened = self._machine.inventory.terms.get(term)
         if opened is None or not any(wish.fit is not None and wish.fit.hours for wish in wishes):
@@ -255,5 +256,5 @@ class ImportPreview:
 
 
 def _next_id(wish: ImportedRequest) -> str:
-    """Derive the transaction id under which the same request is sent again."""
+    """Derive a new transaction id for resending a request, so that the server does not treat it as a retry."""
     return str(uuid5(UUID(wish.transaction_id), "again"))

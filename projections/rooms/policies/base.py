@@ -14,7 +14,7 @@ from projections.rooms.domain.catalog import LAB, Catalog
 
 
 class RoomSelection(NamedTuple):
-    """The positions of the chosen rooms, as three disjoint sorted tuples. `mobile` lists classrooms used as labs."""
+    """The catalog positions of chosen rooms, as disjoint sorted tuples. `mobile` lists classrooms used as labs."""
 
     classrooms: tuple[int, ...]
     labs: tuple[int, ...]
@@ -34,7 +34,7 @@ class Policy(NamedTuple):
 
 
 def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> RoomSelection | None:
-    """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (A7).
+    """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (requirement A7).
 
     - If there are too few rooms, return None. With `partial`, return the available rooms, classrooms first.
     - All rooms come from the first building that has enough. If none has, take the first free rooms in the catalog.
@@ -65,7 +65,10 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
 
 
 def _lowest(rooms: int, count: int, base: int) -> tuple[int, ...]:
-    """Return the `count` lowest positions in `rooms`, each plus `base`. `rooms` must contain at least that many."""
+    """Return the indexes of the `count` lowest set bits of the bitmask `rooms`, each plus `base`.
+
+    At least `count` bits must be set.
+    """
     if not count:
         return ()
     start = (rooms & -rooms).bit_length() - 1
@@ -97,7 +100,7 @@ POLICY_NAMES: Final[dict[int, str]] = {policy.number: policy.name for policy in 
 def corrected(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
     """Apply a correction's moves to the rooms of an allocation.
 
-    A classroom that replaces a lab becomes a mobile lab.
+    A classroom that replaces a lab is listed under `mobile` (classrooms used as labs).
     """
     classrooms: list[int] = []
     labs: list[int] = []

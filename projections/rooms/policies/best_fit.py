@@ -19,7 +19,7 @@ from projections.rooms.policies.base import BEST_FIT, Policy, RoomSelection
 
 
 class RoomSearchArea(NamedTuple):
-    """The rooms of a building or of the whole catalog, including joined rooms.
+    """The rooms to search: those of one building or of the whole catalog, including joined (combined) rooms.
 
     They are stored as a bitmask, as positions in catalog order, and as positions sorted by capacity.
     """
@@ -100,7 +100,7 @@ def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -
 
 
 def available(catalog: Catalog, free: int, fit: Requirements) -> int:
-    """Return the suitable rooms that are free. A joined room is free if all its parts are."""
+    """Return the free rooms that meet the requirements. A joined (combined) room is free if all its parts are."""
     found = suited(catalog, fit)
     joined = found & index_of(catalog).joined
     for position in positions_in(joined):
@@ -110,7 +110,7 @@ def available(catalog: Catalog, free: int, fit: Requirements) -> int:
 
 
 class _RoomPool:
-    """Suitable rooms of one kind, grouped into preference levels with the best level first."""
+    """Candidate classrooms or labs, grouped by how well they match the request's preferences, best group first."""
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
         self._bits, self._is_by_seats = catalog.bits, is_by_seats
@@ -119,11 +119,11 @@ class _RoomPool:
         self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
 
     def has(self, count: int, place: RoomSearchArea) -> bool:
-        """Return whether `place` has at least `count` rooms of the pool, even if joined rooms among them overlap."""
+        """Return whether the search area `place` has at least `count` of these rooms, even if some of them overlap."""
         return (self._rooms & place.rooms).bit_count() >= count
 
     def best(self, count: int, place: RoomSearchArea) -> Sequence[_Ranked]:
-        """Return up to `count` of the best rooms in `place`, no two of which overlap."""
+        """Return up to `count` of the best rooms in the search area `place`, no two of which share physical space."""
         chosen: list[_Ranked] = []
         if not count:
             return chosen
@@ -154,7 +154,7 @@ def best_fit(
     3. all rooms in one building, if a building has enough
     4. the smallest rooms if a capacity is required, otherwise catalog order
 
-    Labs, mobile labs and partial proposals are handled as in `policy.whole_then_mobile` (A7).
+    Labs, mobile labs and partial proposals are handled as in `base.whole_then_mobile` (requirement A7).
     """
     index = index_of(catalog)
     levels = _levels(index, available(catalog, free, fit), fit.wishes)
@@ -186,7 +186,7 @@ def choose(
 
 
 def _levels(index: CatalogIndex, found: int, wishes: Sequence[str]) -> Sequence[int]:
-    """Group rooms into levels: most matched preferences first, and within those, single rooms before joined rooms."""
+    """Rank rooms in groups: most matched preferences first, then individual rooms before joined (combined) ones."""
     met = [found]
     for wish in wishes:
         labelled = index.labelled.get(spelling(wish), 0)

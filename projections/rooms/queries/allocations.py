@@ -1,4 +1,4 @@
-"""Query the confirmed allocations by term, the history of each room, and the changes since an event (A17)."""
+"""Query confirmed allocations by term, each room's history, and the changes since an event (requirement A17)."""
 
 from __future__ import annotations
 
@@ -72,7 +72,10 @@ class Allocation:
     moved_to: str | None = None
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
-        """Replace or remove rooms, given changes keyed by room id. A lab may become a mobile lab and vice versa."""
+        """Replace or remove rooms, given changes keyed by room id.
+
+        A classroom may replace a lab, and is then `mobile`.
+        """
         as_labs = [changes.get(room, {"to": room, "to_kind": LAB}) for room in self.labs]
         as_labs += [changes.get(room, {"to": room, "to_kind": CLASSROOM}) for room in self.mobile]
         classrooms = [changes[room]["to"] if room in changes else room for room in self.classrooms]
@@ -94,8 +97,8 @@ class Allocation:
 class TermSummary(NamedTuple):
     """A term and the totals of its allocations, without released ones.
 
-    `opened` and `closed` are log times in µs. `classrooms` and `labs` count allocated single rooms; `totals` counts all
-    single rooms of the term, in the order of `catalog.KINDS`.
+    `opened` and `closed` are log times in µs. `classrooms` and `labs` count the allocated rooms, a joined room as its
+    parts; `totals` counts all individual rooms of the term, in the order of `catalog.KINDS`.
     """
 
     opened: int
@@ -126,7 +129,7 @@ class AllocationChange(NamedTuple):
 
 
 class _AllocationVersion(NamedTuple):
-    """The rooms that an allocation has from the event `seq` until its next stage."""
+    """The rooms that an allocation has from event `seq` until they next change."""
 
     seq: int
     rooms: RoomSelection
@@ -139,7 +142,7 @@ class _AllocationVersion(NamedTuple):
         return term.catalog_at(self.seq).names(self.positions)
 
     def overlapping(self, term: TermRoomHistory, room: int) -> set[int]:
-        """Return the positions that share a single room with the position `room`, which may be a joined room."""
+        """Return the catalog positions of this version's rooms that are `room` or share physical space with it."""
         bits, wanted = term.catalog_at(self.seq).bits, term.catalog.bits[room]
         return {position for position in self.positions if position == room or bits[position] & wanted}
 
@@ -238,7 +241,7 @@ class AllocationHistory:
 
     @cached_property
     def _rows(self) -> Mapping[str, Sequence[int]]:
-        """The rows of all allocations by term, in order of confirmation. A hold that ended with its term is not one."""
+        """The row indexes of the requests that were ever confirmed, by term, in order of confirmation."""
         history, rows = self._history, defaultdict[str, list[int]](list)
         confirmed, released, closed = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
         for row, result in enumerate(history.result):
@@ -257,7 +260,10 @@ class AllocationHistory:
         return stages
 
     def _timeline(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
-        """Return the stages of an allocation, with an empty one before and after them and one for each renaming."""
+        """Return every version of an allocation's rooms, including renames.
+
+        The first version is empty, and so is the last if the allocation has ended.
+        """
         stages = [_AllocationVersion(0, _NO_ROOMS), *self._stages(row)]
         if ended_seq := self._history.ended[row]:
             stages.append(_AllocationVersion(ended_seq, _NO_ROOMS))
@@ -301,7 +307,10 @@ class AllocationHistory:
         return allocation
 
     def _period(self, row: int, position: int, start: _AllocationVersion, end_seq: int | None) -> Allocation:
-        """Describe a period in which an allocation had the room at `position`; `end_seq` is a correction or None."""
+        """Return the room-history entry for one period in which an allocation had the room at `position`.
+
+        `end_seq` is the correction that ended the period, or None if no correction did.
+        """
         history, seq = self._history, start.seq
         catalog = history.terms[history.wish_of(row).term].catalog
         classrooms, labs, mobile = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
@@ -321,7 +330,10 @@ class AllocationHistory:
     def _change(
         self, row: int, term: TermRoomHistory, steps: Sequence[tuple[_AllocationVersion, _AllocationVersion]]
     ) -> AllocationChange:
-        """Describe the combined effect of some steps. Its cause is the last step that did more than rename rooms."""
+        """Combine consecutive (before, after) versions of an allocation into one net change.
+
+        The change is attributed to the last step that did more than rename rooms.
+        """
         before, after = steps[0][0], steps[-1][1]
         old, new = set(before.positions), set(after.positions)
         if not old:
@@ -339,7 +351,7 @@ class AllocationHistory:
 
 
 def _differ(before: _AllocationVersion, after: _AllocationVersion, term: TermRoomHistory, room: int | None) -> bool:
-    """Return whether two stages differ in their rooms or those rooms' names; with `room`, only in that position."""
+    """Return whether two versions of an allocation differ in rooms or room names; with `room`, in that room only."""
 
     def names(stage: _AllocationVersion) -> Mapping[int, str]:
         ids = term.catalog_at(stage.seq).ids

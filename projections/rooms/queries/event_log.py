@@ -80,14 +80,14 @@ class EventLogQuery:
             yield f"{program} {group}".rstrip(), ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
-        """Return the distinct numbers of the requests (`RequestQuery.story`) that a correction changed."""
+        """Return the numbers of the requests whose rooms a correction changed, without duplicates."""
         history = self._chronicle
         return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
 
     def leader(self) -> Leader | None:
         """Return the primary as of the latest event.
 
-        Epochs that only changed the in-sync set do not reset `since_us`.
+        `since_us` is when it became primary; later epochs that only add or remove in-sync backups do not reset it.
         """
         history = self._chronicle
         for seq, epoch in reversed(history.epochs):
@@ -116,7 +116,10 @@ class EventLogQuery:
                 yield seq
 
     def _actor(self, event_type: str, row: int) -> str:
-        """Return the actor of a request's event. This is its faculty (A18), except for expirations and releases."""
+        """Return the actor of a request's event.
+
+        This is its faculty (requirement A18), except for expirations and releases.
+        """
         history = self._chronicle
         if event_type == "Expired":
             return SYSTEM_ACTOR

@@ -60,9 +60,9 @@ class UnavailableRooms(NamedTuple):
 def taken_for(
     past: RequestHistory, catalog: Catalog, holders: Sequence[OccupiedRoom], wish: RequestDetails, rooms: int
 ) -> tuple[Sequence[UnavailableRooms], int]:
-    """Return the occupants of up to SHOWN_MAX of the suitable `rooms`, and the number of rooms left out.
+    """Return the requests that occupied the suitable `rooms`, and the number of rooms omitted beyond SHOWN_MAX.
 
-    `holders` lists the holders of all rooms at the time of the decision.
+    `holders` lists the occupants of all rooms at the time of the decision.
     """
     fit, rows = wish.fit or ANY, defaultdict[int, list[int]](list)
     for holder in holders:
@@ -81,7 +81,7 @@ def taken_for(
 
 
 def _non_overlapping(catalog: Catalog, rooms: int, wish: RequestDetails) -> Iterator[int]:
-    """Yield non-overlapping rooms in the order in which a policy would choose them."""
+    """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
     index, used = index_of(catalog), 0
     if not wish.labs:
         rooms &= ~index.labs
@@ -208,7 +208,7 @@ def _building(catalog: Catalog, chosen: RoomSelection) -> str | None:
 
 
 def _others(chronicle: RequestHistory, row: int, term: str, waiting: set[int]) -> Sequence[int]:
-    """Return the numbers of other requests for the term that were pending or decided shortly before `row`."""
+    """Return the numbers of the term's other requests that were pending or decided shortly before this request."""
     since_us = chronicle.ts_us(chronicle.decided[row]) - NEAR_US
     recent: set[int] = set()
     for other in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):

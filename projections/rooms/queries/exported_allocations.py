@@ -21,7 +21,7 @@ class TermAllocations:
     """A term and its allocations, in confirmation order.
 
     `opened` and `closed` are log times in µs. `rooms` holds every room the term ever had, while `classrooms` and `labs`
-    count its current single rooms. `parts` maps each joined room to its number of parts.
+    count its current individual rooms. `parts` maps each joined (combined) room to its number of parts.
     """
 
     term: str
@@ -42,7 +42,7 @@ class TermAllocations:
         self.parts |= {room["id"]: len(room["parts"]) for room in rooms if "parts" in room}
 
     def singles(self, rooms: Sequence[str]) -> int:
-        """Count single rooms, counting a joined room as its parts."""
+        """Count individual rooms. A joined room counts once for each room that it combines."""
         return sum(self.parts.get(room, 1) for room in rooms)
 
 

@@ -71,7 +71,7 @@ class TermSpan(NamedTuple):
 
 
 class RoomCounts(NamedTuple):
-    """The number of rooms of one kind in each state. `mobile` counts the held and taken ones that serve as labs."""
+    """The number of classrooms or labs in each state. `mobile` counts the held and taken classrooms used as labs."""
 
     free: int
     held: int
@@ -95,7 +95,7 @@ class RoomStatusQuery:
         ]
 
     def rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
-        """Return the state of a term's single rooms, in natural order of building and id.
+        """Return the state of each individual room of a term, in natural order of building and id.
 
         The result is empty before the term was opened. Occupying a joined room occupies its parts. With `hours`, no
         room is SHARED: a room is taken or held if it is occupied at any of those hours. Raise KeyError for an unknown
@@ -123,9 +123,9 @@ class RoomStatusQuery:
         return sorted(rooms.values(), key=_sort_key)
 
     def tenants(self, term: str, seq: int | None = None) -> Mapping[str, Sequence[RoomOccupant]]:
-        """Return the occupants of each occupied single room, ordered by meeting time.
+        """Return the occupants of each occupied room, ordered by meeting time.
 
-        Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
+        Occupying a joined (combined) room occupies its parts. Raise KeyError for an unknown term.
         """
         history, found = self._chronicle, self._chronicle.terms[term]
         tenants: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
@@ -140,7 +140,7 @@ class RoomStatusQuery:
         return {one.request for those in self.tenants(term).values() for one in those if one.hours and not one.waits}
 
     def counts(self, term: str, seq: int | None = None) -> Mapping[str, RoomCounts]:
-        """Count single rooms by state, for each kind in `catalog.KINDS`. Raise KeyError for an unknown term."""
+        """Count a term's classrooms and labs by state, without joined rooms. Raise KeyError for an unknown term."""
         rooms = self.rooms(term, seq)
         states = Counter((state.room.kind, state.state) for state in rooms)
         mobile = sum(state.mobile for state in rooms)

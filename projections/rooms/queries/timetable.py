@@ -98,7 +98,7 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
 
 
 def _active_rows(chronicle: RequestHistory, term: str) -> Iterator[int]:
-    """Return the rows of the requests that have rooms in a term, or had them when it was closed."""
+    """Return the row indexes of the requests that have rooms in a term, or had them when it was closed."""
     wishes = {number for number, wish in enumerate(chronicle.wishes.values) if wish.term == term}
     results = {RESULTS.index(result) for result in (HELD, CONFIRMED, CLOSED)}
     rows = zip(chronicle.result, chronicle.wish, strict=True)

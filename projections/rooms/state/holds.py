@@ -1,4 +1,4 @@
-"""Holds: rooms reserved for proposals that await an answer, indexed by transaction and by deadline (A9)."""
+"""Holds: rooms reserved for proposals that await an answer, indexed by transaction and by deadline (requirement A9)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _ENDED_SLACK = 64
 
 @dataclass(slots=True, eq=False)
 class Hold:
-    """The rooms of a term that are held for one transaction since event `seq`.
+    """The rooms that are held for one proposal, from event `seq` until it is answered or expires.
 
     `expiry_us` is the deadline minus all extensions granted before the hold began. Use `Holds.deadline_us` to get the
     actual deadline.
@@ -31,7 +31,7 @@ class Hold:
 
 
 class Holds:
-    """The active holds of all terms.
+    """The holds (rooms set aside for unanswered proposals) of all terms.
 
     Deadlines are stored relative to a shared offset, so extending all of them is a single addition. An ended hold stays
     in the heap until it reaches the top, or until ended holds outnumber active ones.
@@ -62,13 +62,13 @@ class Holds:
         return self._holds.get(request_id, ())
 
     def deadline_us(self, hold: Hold) -> int:
-        """Return the log time at which the hold expires (A9)."""
+        """Return the log time at which the hold expires (requirement A9)."""
         return hold.expiry_us + self._extended_us
 
     def begin(
         self, request_id: str | bytes, reserved: Reserved, term: Term, rooms: RoomSet, seq: int, deadline_us: int
     ) -> None:
-        """Add a hold."""
+        """Add the hold for a new proposal."""
         hold = Hold(request_id, reserved, term, rooms, seq, deadline_us - self._extended_us)
         others = self._holds.get(request_id)
         if others is None:
@@ -108,7 +108,7 @@ class Holds:
         return holds
 
     def extend(self, by_us: int) -> None:
-        """Postpone all deadlines by `by_us` (R13)."""
+        """Postpone the deadlines of all holds by `by_us` after a server outage (replication rule R13)."""
         self._extended_us += by_us
 
     def next_deadline_us(self) -> int | None:

@@ -1,4 +1,4 @@
-"""Compact records of completed transactions, kept to answer retries idempotently (A10)."""
+"""Compact records of completed transactions, kept to answer retries idempotently (requirement A10)."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class TransactionOutcome(NamedTuple):
 
     @property
     def positions(self) -> tuple[int, ...]:
-        """The positions in `rooms` as a single tuple."""
+        """The catalog positions of all current classrooms and labs, as a single tuple."""
         classrooms, labs, mobile = self.rooms
         return classrooms + labs + mobile
 
@@ -68,7 +68,7 @@ _FIT_LENGTHS: Final = OLDER_LENGTHS[1:]
 
 
 def _packed(stored: TransactionOutcome) -> bytes:
-    """Pack an outcome, omitting trailing defaults so that every release produces the same bytes."""
+    """Serialize an outcome, omitting trailing defaults so that every software version produces the same bytes."""
     fit: tuple[Any, ...] = next((stored.fit[:end] for end in _FIT_LENGTHS if stored.fit[end:] == ANY[end:]), stored.fit)
     fields: tuple[Any, ...] = stored[:_PLAIN_FIELDS]
     if stored.now is not None:
@@ -80,7 +80,7 @@ def _packed(stored: TransactionOutcome) -> bytes:
 
 
 class TermCommandOutcome(NamedTuple):
-    """The record of an administrative command on a term (ABR or CAM), kept to answer retries.
+    """The record of a command that opened a term, replaced its room list or corrected rooms, kept to answer retries.
 
     `seq` is its event. `listed_id` is the catalog id of the submitted room list, if any, and `changes` holds the moves
     of a correction (`events.Moved`).
@@ -104,12 +104,12 @@ def unpack_act(data: bytes) -> TermCommandOutcome:
 
 
 def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
-    """Pack the outcome `kept` with its corrected rooms."""
+    """Serialize a confirmed transaction's outcome, recording the rooms that it has after a correction."""
     return _packed(kept._replace(now=rooms))
 
 
 def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
-    """Pack the outcome of a confirmed transaction."""
+    """Serialize the outcome of a confirmed transaction."""
     r = reserved
     if fit := fit_of(r):
         asked = r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial
@@ -124,7 +124,7 @@ def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
 
 
 def pack_released(seq: int, kept: TransactionOutcome) -> bytes:
-    """Pack the outcome `kept`, marked as released by event `seq`."""
+    """Serialize a completed transaction's outcome, recording that event `seq` released its rooms."""
     if kept.now is None and kept.fit == ANY:
         data: bytes = _pack((*kept[:_RELEASED], seq))
         return data
@@ -132,7 +132,7 @@ def pack_released(seq: int, kept: TransactionOutcome) -> bytes:
 
 
 def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
-    """Pack the outcome of a denied, rejected or expired transaction."""
+    """Serialize the outcome of a denied, rejected or expired transaction."""
     fields = ending, seq, asked.program_id, asked.term, asked.asked_classrooms, asked.asked_labs, asked.partial
     if fit := fit_of(asked):
         return _packed(TransactionOutcome(*fields, fit=fit))
@@ -141,6 +141,6 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
 
 
 def unpack(data: bytes) -> TransactionOutcome:
-    """Deserialize a packed outcome."""
+    """Deserialize a transaction's outcome from the output of a `pack_…` function."""
     stored = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
     return stored if stored.fit is ANY else stored._replace(fit=Requirements(*stored.fit))

@@ -68,7 +68,7 @@ class QuotaUsage:
         """Keyed by faculty id and program id."""
 
     def used_by(self, faculty_id: int, program_id: int) -> Pair:
-        """Return the usage of a faculty and a program, for reading only: unknown ids share one empty instance."""
+        """Return the usage counters of a faculty and a program. Do not modify them: unknown ids share one instance."""
         return self.pairs.get((faculty_id, program_id)) or (self._faculties.get(faculty_id, _NONE), _NONE)
 
     def of(self, faculty_id: int, program_id: int) -> Pair:

@@ -1,7 +1,7 @@
 """Serialize the state of the rooms application for snapshots, and restore it.
 
 Derived data is not saved. `load` rebuilds it by reapplying each allocation and hold to its term, which also asserts
-that no room was lost (A14).
+that no room was lost (requirement A14).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Occupancy of one open term: which rooms are free, held, confirmed, closed or shared by the hour.
 
-Also checks that every room is accounted for (A14).
+Also checks that every room is accounted for (requirement A14).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from projections.rooms.state.quota_usage import Pair
 
 
 class Timetable:
-    """The occupancy, slot by slot, of rooms that are allocated by the hour.
+    """The occupancy, in five-minute slots, of the rooms that are allocated by the hour.
 
     `rooms` is the bitmask of all such rooms.
     """
@@ -36,7 +36,7 @@ class Timetable:
         """The number of allocations of each single room, keyed by the room's bit."""
 
     def free_at(self, hours: Hours) -> int:
-        """Return the shared rooms that are free at all of the given times."""
+        """Return the bitmask of the rooms allocated by the hour that are free at all of the given times."""
         taken, weeks = 0, weeks_in(hours)
         by_week = map(self._taken.get, each_week(weeks)) if weeks else (self._any_week,)
         for by_slot in filter(None, (self._taken.get(0), *by_week)):
@@ -45,7 +45,7 @@ class Timetable:
         return self.rooms & ~taken
 
     def take(self, rooms: int, hours: Hours) -> None:
-        """Add an allocation, asserting that none of its rooms is already occupied at these times (A14)."""
+        """Add an allocation, asserting that none of its rooms is already occupied at these times (requirement A14)."""
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
         own = self._week_entries(hours)
         for by_slot in (*own, self._any_week) if weeks_in(hours) else own:
@@ -70,7 +70,7 @@ class Timetable:
         return unused
 
     def _week_entries(self, hours: Hours) -> Sequence[dict[int, int]]:
-        """Return the entries of `_taken` for the weeks in which `hours` apply."""
+        """Return the occupancy map (time slot to rooms) of each term week in which the meetings take place."""
         return [self._taken[week] for week in each_week(weeks_in(hours)) or (0,)]
 
     def copy(self) -> Timetable:
@@ -98,9 +98,10 @@ def _single_bits(rooms: int) -> Iterator[int]:
 
 
 class RoomSet(NamedTuple):
-    """The rooms of one proposal or allocation, as a bitmask and as counts of single rooms by kind.
+    """The rooms of one proposal or allocation, as a bitmask and as counts of individual classrooms and labs.
 
-    A mobile lab also counts as a classroom (A14). The rooms are occupied at `hours`, or all week if that is empty.
+    A mobile lab (a classroom used as a lab) also counts as a classroom (requirement A14). The rooms are occupied at
+    `hours`, or all week if that is empty.
     """
 
     mask: int
@@ -115,7 +116,7 @@ TransactionKey = tuple[int, str | bytes]
 
 
 class OccupancyCounts(NamedTuple):
-    """The number of single rooms of one kind in each state.
+    """The number of a term's classrooms, or of its labs, in each state.
 
     `shared` counts rooms that are occupied only at some times. `mobile` counts the held and confirmed rooms that serve
     as labs; the other fields add up to the total.
@@ -130,9 +131,9 @@ class OccupancyCounts(NamedTuple):
 
 
 class ClosedTermTotals(NamedTuple):
-    """The number of confirmed classrooms, confirmed labs and holds that ended when event `seq` closed a term.
+    """The number of confirmed classrooms, confirmed labs and proposals that ended when event `seq` closed a term.
 
-    Mobile labs count as classrooms, and a shared room counts once per allocation.
+    Classrooms used as labs count as classrooms, and a room allocated by the hour counts once per allocation.
     """
 
     seq: int
@@ -142,10 +143,10 @@ class ClosedTermTotals(NamedTuple):
 
 
 class Term:
-    """The single rooms of a term, partitioned into free, held, confirmed, closed and shared (allocated by the hour).
+    """The rooms of an open term, partitioned into free, held, confirmed, closed and shared (allocated by the hour).
 
     Counters are maintained separately from these bitmasks. Every change asserts that both agree and that each room is
-    in exactly one set (conservation, A14).
+    in exactly one set (requirement A14).
 
     - `timetable`: the shared rooms
     - `takers`: the length-prefixed `session_key` of each transaction with an allocation, in the order in which they got
@@ -190,11 +191,14 @@ class Term:
 
     @property
     def is_untouched(self) -> bool:
-        """Whether no event refers to a room position of this term yet, so that positions may still change."""
+        """Whether no event refers to a room of this term yet, so that its catalog may still be reordered."""
         return not self.transactions and not self.closed
 
     def begin(self, pair: Pair) -> None:
-        """Count a new transaction. The first one also charges the opening of the term to the quota usage `pair`."""
+        """Count a new transaction in this term.
+
+        If it opens the term, also charge one open term to the quotas of its faculty and program (`pair`).
+        """
         self.transactions += 1
         if self.opener is None:
             self.opener = pair
@@ -207,7 +211,7 @@ class Term:
         return self.free | self.timetable.free_at(hours) if hours else self.free
 
     def hold(self, rooms: RoomSet) -> None:
-        """Mark free rooms as held."""
+        """Mark free rooms as held for a proposal."""
         self.holds += 1
         if rooms.hours:
             self.timetable.take(rooms.mask, rooms.hours)
@@ -221,7 +225,7 @@ class Term:
         self._assert_conserved()
 
     def relist(self, catalog: Catalog) -> None:
-        """Replace the catalog. Rooms that are in use must have the same positions in the new one."""
+        """Replace the term's catalog. Rooms that are in use must keep their index in the new catalog."""
         self.catalog = catalog
         self.is_listed = True
         self.closed &= catalog.every
@@ -230,7 +234,10 @@ class Term:
         self._assert_conserved()
 
     def correct(self, changes: Sequence[tuple[RoomSet, RoomSet, TransactionKey]], closed: int, reopened: int) -> None:
-        """Apply a correction: `changes` holds (old rooms, new rooms, transaction); the other arguments are bitmasks."""
+        """Move allocations, and close and reopen rooms.
+
+        `changes` holds (old rooms, new rooms, transaction) for each move; the other arguments are bitmasks of rooms.
+        """
         for before, _, _ in changes:
             self._count(before, -1)
             if before.hours:
@@ -254,7 +261,7 @@ class Term:
         self._assert_conserved()
 
     def each_taker(self) -> Iterator[bytes]:
-        """Yield the keys stored in `takers`."""
+        """Yield the lookup key of each transaction that got rooms in this term, even if it later released them."""
         end = 0
         while end < len(self.takers):
             begin = end + 1
@@ -293,7 +300,7 @@ class Term:
             self._assert_conserved()
 
     def drop_hold(self, rooms: RoomSet) -> None:
-        """Free held rooms."""
+        """Free the rooms that were held for a proposal."""
         self._leave_hold(rooms)
         self._free(rooms)
 
@@ -308,7 +315,7 @@ class Term:
         self._free(rooms)
 
     def closure(self, seq: int) -> ClosedTermTotals:
-        """Return the counts to record if event `seq` closes the term now."""
+        """Return the numbers of confirmed rooms and pending proposals that end if event `seq` closes the term now."""
         classrooms, labs = self.shared_classrooms, self.shared_labs
         return ClosedTermTotals(seq, self.confirmed_classrooms + classrooms, self.confirmed_labs + labs, self.holds)
 
@@ -329,7 +336,7 @@ class Term:
         self._assert_conserved()
 
     def _assert_conserved(self) -> None:
-        """Assert that every room is in exactly one of the five sets, and that the counters match the sets.
+        """Assert that every room is exactly one of free, held, confirmed, closed and shared, and that counters agree.
 
         The total for classrooms follows from the other checks. `timetable` asserts that allocations of a shared room do
         not overlap.
@@ -348,7 +355,7 @@ class Term:
         ), f"rooms of term {self.name!r} are not conserved"
 
     def classrooms(self) -> OccupancyCounts:
-        """Count the classrooms in each state, including mobile labs."""
+        """Count the classrooms in each state, including those used as labs."""
         return self._occupancy(self.catalog.classrooms, self.held_classrooms, self.confirmed_classrooms, self.mobile)
 
     def labs(self) -> OccupancyCounts:

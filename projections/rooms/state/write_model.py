@@ -50,7 +50,7 @@ class CurrentAllocation(NamedTuple):
 
     @property
     def verb(self) -> str:
-        """The phrase that precedes the program's name in a refusal about one of these rooms."""
+        """The phrase "it is held for" or "it belongs to", which precedes the program's name in an error message."""
         return "it is held for" if self.is_held else "it belongs to"
 
 
@@ -111,7 +111,7 @@ class WriteModel:
         return None if packed is None else outcomes.unpack(packed)
 
     def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
-        """Yield the confirmed allocations of a term, followed by its holds."""
+        """Yield the confirmed allocations of a term, followed by its pending proposals."""
         for (faculty_id, request_id), stored in self.confirmed(term):
             yield CurrentAllocation(
                 faculty_id, request_id, stored.program_id, stored.positions, is_held=False, hours=stored.hours
@@ -154,7 +154,7 @@ class WriteModel:
         self.catalogs[catalog_id] = msgpack.packb(rows)
 
     def catalog(self, catalog_id: str) -> Catalog:
-        """Return a previously adopted catalog by its id."""
+        """Return the catalog with this id, which an earlier event must have stored."""
         for term in reversed(self.terms.values()):
             if term.catalog.catalog_id == catalog_id:
                 return term.catalog
@@ -300,7 +300,7 @@ class WriteModel:
 def rooms_of(
     term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
 ) -> RoomSet:
-    """Build the `RoomSet` for the given positions. A joined room counts once for each of its parts."""
+    """Build the `RoomSet` of the rooms at these catalog positions. A joined room counts once for each of its parts."""
     catalog = term.catalog
     mask = catalog.mask(classrooms + labs + mobile)
     if catalog.is_joined:
