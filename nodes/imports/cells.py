@@ -67,5 +67,5 @@ def mark_of(text: str) -> str | None:
 
 
 def labels_in(text: str) -> list[str]:
-    """Split a cell into labels at commas, semicolons, `|` and line breaks."""
+    """Split a cell into labels (room features such as `projector`) at commas, semicolons, `|` and line breaks."""
     return [label for part in _LABEL_SEPARATORS.split(text) if (label := " ".join(part.split()))]

@@ -38,7 +38,7 @@ class ColumnVocabulary(NamedTuple):
 def vocabulary(
     key: str, usual: tuple[str, ...], *words: tuple[str, str], several: tuple[str, ...] = ()
 ) -> ColumnVocabulary:
-    """Build a vocabulary from pairs of a field and its space-separated title words."""
+    """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
     sets = tuple((field, word_set(text)) for field, text in words)
     return ColumnVocabulary(key, usual, sets, frozenset().union(*(known for _, known in sets)), (LABELS, *several))
 
@@ -90,8 +90,8 @@ _CODE: Final = re.compile(r"(\D*)(\d+)")
 class Column(NamedTuple):
     """A column's title and the field that it maps to (`holds`).
 
-    In a yes/no column of labels, `label` is the label that its cells turn on or off. If `label` is None, the cells
-    contain the labels themselves.
+    For a yes/no column such as `Projector`, `label` is the room feature that its cells turn on or off. If `label` is
+    None in a column of features, the cells name the features themselves.
     """
 
     title: str

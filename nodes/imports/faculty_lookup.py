@@ -32,7 +32,7 @@ class FacultyResolver:
     def numbers(self, text: str) -> tuple[Sequence[int], Sequence[str]]:
         """Return the sorted ids of the faculties named in a cell, and the names that are unknown.
 
-        Names use the same separators as labels, but may themselves contain commas.
+        Names are separated by commas, semicolons, `|` or line breaks, but may themselves contain commas.
         """
         parts: Sequence[str] = [text]
         for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], labels_in(text)):

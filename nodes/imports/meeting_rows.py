@@ -62,7 +62,7 @@ class RowTimesParser:
         return text if _DIGIT.search(text) else ""
 
     def spoiled(self, row: Row) -> Sequence[Diagnostic]:
-        """Return errors for time cells that became dates, as `8-10` does in a spreadsheet, or lack a formula result."""
+        """Return errors for time cells that a spreadsheet turned into dates or that hold unevaluated formulas."""
         found = []
         for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
             mark = row.marks.get(index) or mark_of(cell_at(row, index))
@@ -155,7 +155,7 @@ def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
 
 
 def _shift_names_sections(listing: DetectedTable, shift: int, group: int) -> bool:
-    """Return whether the `Turno` column names sections rather than times of day.
+    """Return whether the `Turno` (shift) column holds section names rather than times of day.
 
     This is the case in Portuguese files, where `Turma` is a cohort of students.
     """

@@ -1,4 +1,4 @@
-"""Column definitions for files of requests and of sections, and the parser for their rows.
+"""Column definitions and the row parser for import files of room requests and of course sections.
 
 A file of sections differs in that its rows have meeting times.
 """
@@ -107,7 +107,7 @@ SECTIONS: Final = vocabulary(
 
 
 def names_codes(title: str) -> bool:
-    """Return whether a title denotes course codes, which are prepended to the course names."""
+    """Return whether a column title denotes course codes, which are prepended to the course names."""
     return held_by(title, WISHES) == CODE
 
 
@@ -139,7 +139,10 @@ class RequestRowParser:
         return reduce(_join_name, map(composed, parts))
 
     def asked(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
-        """Return a row's request, or None if the row is skipped or adds an error to `problems`."""
+        """Parse a row into a request.
+
+        Return None if the row is skipped, or if it is invalid (recorded in `problems`).
+        """
         if converted := self._listing.spoiled(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
             problems.extend(converted)
             return None

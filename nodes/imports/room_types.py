@@ -53,7 +53,7 @@ def kind_of(type_name: str) -> str:
 
 
 def meant_by(type_name: str) -> str | None:
-    """Return the known word that a type probably misspells.
+    """Return the known word that a room type probably misspells.
 
     Return None if the type already has a word for a lab or an excluded room, or if no known word is similar.
     """
@@ -68,5 +68,5 @@ def meant_by(type_name: str) -> str | None:
 
 
 def is_plain_kind(type_name: str) -> bool:
-    """Return whether a type is just a word for classroom or lab."""
+    """Return whether a room type is just a word for classroom or lab, with no further detail."""
     return spelling(type_name) in _GENERIC_TYPES

@@ -131,7 +131,10 @@ class _RoomRowParser:
         return _RoomRow(row, room)
 
     def _text(self, row: Row, field: str) -> str:
-        """Return a cell's text with whitespace collapsed. If the column is missing, the sheet name may supply it."""
+        """Return a cell's text with whitespace collapsed.
+
+        The sheet name may replace a missing type or building column.
+        """
         if self._listing.place(field) is None and row.sheet is not None and _field_from_sheet(row.sheet) == field:
             return composed(row.sheet)
         return " ".join(composed(self._listing.cell(row, field)).split())
@@ -175,14 +178,14 @@ class _RoomRowParser:
         return tuple(OwningFaculty(number, names[number]) for number in numbers)
 
     def note_unknown_faculties(self) -> None:
-        """Add a single note for all owners that are not faculties, since there may be a hundred of them."""
+        """Add one import note that lists all room owners that are not known faculties, rather than one note each."""
         if self._unknown:
             unknown, known = (shortened(", ".join(names)) for names in (self._unknown, self._faculties.names.values()))
             rows = sorted(chain(*self._unknown.values()), key=attrgetter("line"))
             self.notes.add("kept_for_none", unknown, known, rows=rows)
 
     def _labels(self, row: Row, type_name: str) -> Iterable[str]:
-        """Return a row's labels, without duplicates that differ only in case or accents."""
+        """Return a row's labels (room features), without duplicates that differ only in case or accents."""
         candidates = []
         if len(type_name) <= TYPE_LABEL_CHARS_MAX:
             candidates += [label for label in labels_in(type_name) if not is_plain_kind(label)]
@@ -233,7 +236,7 @@ def _prefix_building(room: Room) -> Room:
 
 
 def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:
-    """Mark each room named like `A12+A13` as a joined room, provided that its parts are also listed."""
+    """Mark each room named like `A12+A13` as a combination of those rooms, provided that they are also listed."""
     kept_for = {room.id: room.kept_for for room in rooms}
     found = []
     for room in rooms:

@@ -42,7 +42,7 @@ class SkippedRow(NamedTuple):
 def find_sections(
     source: DecodedFile, columns: str | None, sheets: Sequence[str], first_day: date | None
 ) -> tuple[DetectedTable, RowTimesParser, RowWeeksParser] | None:
-    """Return a table of sections with its parsers for meeting times and weeks, or None if no row has times.
+    """Return a file's table of course sections and its time and week parsers, or None if no row has meeting times.
 
     Raise `InvalidImportFile` if the file has time columns but cannot be read.
     """

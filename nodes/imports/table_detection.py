@@ -97,7 +97,10 @@ def proposed_columns(rows: Sequence[Row], words: ColumnVocabulary) -> Sequence[s
     unassigned = [field for field in words.usual if field != words.key]
 
     def key_penalties(cells: Sequence[str]) -> tuple[bool, bool, bool, bool]:
-        """Return the evidence against a key column: times, repeated values, plain numbers, no digits at all."""
+        """Rank a column as a source of room or program names; lower is better.
+
+        The flags are, in order: contains times, repeats values, has only numbers, has no digits.
+        """
         is_number = all(whole_number(cell) is not None for cell in cells)
         has_times = HOURS in unassigned and (most_say_when(cells) or are_days(cells))
         return has_times, 10 * len(set(cells)) < 9 * len(below), is_number, not any(map(_has_digit, cells))
@@ -114,7 +117,7 @@ def proposed_columns(rows: Sequence[Row], words: ColumnVocabulary) -> Sequence[s
 
 
 def _guess_field(cells: Sequence[str], unassigned: Sequence[str]) -> str | None:
-    """Return the field in `unassigned` that fits these cells, or None."""
+    """Guess from a column's cells which of the `unassigned` fields it holds, or return None."""
     if HOURS in unassigned and most_say_when(cells):
         return next((field for field in (FROM, UNTIL) if field in unassigned), None) if is_time(cells[0]) else HOURS
     if DAYS in unassigned and are_days(cells):
@@ -162,7 +165,7 @@ class DetectedTable(NamedTuple):
         return number
 
     def labels(self, row: Row) -> list[str]:
-        """Return a row's labels, from columns that list labels and from yes/no columns for a single label."""
+        """Return a row's labels (room features), from columns that list them and from yes/no columns."""
         found = []
         for index in self.places(LABELS):
             label, text = self.columns[index].label, composed("".join(row.cells[index : index + 1]))
@@ -177,7 +180,7 @@ class DetectedTable(NamedTuple):
         return [index for index, column in enumerate(self.columns) if column.holds in held]
 
     def spoiled(self, row: Row, *held: str) -> Sequence[Diagnostic]:
-        """Return errors for cells that a spreadsheet converted, such as to a date, or that lack a formula result."""
+        """Return errors for cells that a spreadsheet converted, such as to dates, or that hold unevaluated formulas."""
         found = []
         for holds in held:
             index = self.place(holds)
@@ -279,7 +282,7 @@ def _read_table(table: Table, words: ColumnVocabulary, named: str | None) -> Det
 
 
 def _rank_table(table: Table, header: HeaderRow | None, words: ColumnVocabulary) -> tuple[bool, bool, int]:
-    """Rank a candidate table: prefer the key column, then a header, then more rows of equal width.
+    """Return a sort key that prefers tables with the required column, then with a header, then with even rows.
 
     The candidates for a text file differ only in the separator used to split it.
     """
@@ -307,7 +310,7 @@ def _strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
 
 
 def _unknown_header(rows: Sequence[Row], named: str, words: ColumnVocabulary) -> HeaderRow | None:
-    """Return the header of a table with unknown titles and user-specified columns, or None if it may have no header."""
+    """Return the header row of a table whose columns the user specified, or None if the first row may be data."""
     index = title_row(rows, named_columns(named, None, words), words)
     if index is None:
         return None
