@@ -198,7 +198,7 @@ class _ConfigSource:
         return counts[index] if index < len(counts) else None
 
     def _sets_by(self, count: int, steps: list[str]) -> bool:
-        """Return whether the first `count` lines set a key, extending them until the last statement is complete."""
+        """Return whether the file's first `count` lines set a key. If they end mid-statement, read on to its end."""
         for end in range(count, len(self._lines) + 1):
             try:
                 return _has(tomllib.loads("\n".join(self._lines[:end])), steps)
@@ -324,7 +324,10 @@ def _web(value: object, root: Path) -> WebConfig:
 
 
 def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
-    """Merge the timing settings. A layer's profile resets all values, and its individual settings then apply."""
+    """Merge the timing settings from the file, the environment and the command line, in that order.
+
+    A `profile` in one of these sources resets all values; the same source's individual settings then override it.
+    """
     values = asdict(PROFILES["default"])
     for layer in layers:
         checked = checked_table(layer.tree.get("timing", {}), "timing.", TIMING)

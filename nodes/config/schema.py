@@ -46,7 +46,7 @@ class ConfigKey(NamedTuple):
 
 
 def _string(value: object) -> str:
-    """Validate a name and return it in Unicode normal form, because users type names by hand."""
+    """Validate a name and normalize its Unicode, so that hand-typed names with accents compare equal."""
     if not isinstance(value, str):
         raise ValueError(f"must be a string of 1 to {TEXT_CHARS_MAX} printable characters")
     text = composed(value)

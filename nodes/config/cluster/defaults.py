@@ -113,7 +113,10 @@ def default_faculty(
 
 
 def pattern_of(faculty_id: int, wanted: str) -> str:
-    """Return a faculty's pattern, given the cluster-wide choice `wanted`: one of PATTERNS, or BOTH."""
+    """Return a faculty's connection pattern: `async`, or `lbb` (request-reply through a load-balancing broker).
+
+    `wanted` is the choice for the whole cluster. With BOTH, odd faculty ids get `async` and even ones `lbb`.
+    """
     return PATTERNS[(faculty_id - 1) % 2] if wanted == BOTH else wanted
 
 

@@ -28,7 +28,7 @@ FACULTIES_MAX = 900
 ASYNC = "async"
 PATTERNS = (ASYNC, "lbb")
 BOTH = "both"
-"""A pattern choice for all faculties at once: odd ids use async and even ids use lbb."""
+"""A pattern choice for all faculties at once: odd ids use `async` and even ids use `lbb` (request-reply)."""
 
 CURVE, NONE, NONE_EXPOSED = "curve", "none", "none-exposed"
 SECURITY = (CURVE, NONE, NONE_EXPOSED)
@@ -74,7 +74,7 @@ class TimingConfig:
     """Protocol intervals and timeouts in milliseconds, except `hb_liveness`, which counts heartbeats.
 
     The defaults suit a single host or a LAN (docs/replication.md). Safety never depends on these values; availability
-    and lease-based reads (R7) do. Raises ConfigError if they conflict.
+    and lease-based reads (replication rule R7) do. Raises ConfigError if they conflict.
     """
 
     beacon_ms: int = 50
@@ -124,7 +124,7 @@ PROFILES: Mapping[str, TimingConfig] = {
 
 @dataclass(frozen=True, slots=True)
 class RateLimits:
-    """Per-key limits in each process: sustained request rate, burst size, and requests in flight.
+    """Limits per client key in each process: sustained request rate, burst size, and requests in flight.
 
     If security is disabled, they apply per connection. Raises ConfigError for values out of range. The defaults exceed
     the measured capacity of a whole cluster, so they throttle no key by themselves.
@@ -166,9 +166,10 @@ class WitnessConfig:
 
 @dataclass(frozen=True, slots=True)
 class FacultyConfig:
-    """Configuration of one faculty.
+    """Configuration of one faculty process, which forwards its programs' requests to the servers.
 
-    `pattern` is `async` or `lbb` (A4). `programs` maps known program ids or codes to names (A21).
+    `pattern` is how it connects to them: `async`, or `lbb` for request-reply through a load-balancing broker
+    (requirement A4). `programs` maps known program ids or codes to names (requirement A21).
     """
 
     id: int
@@ -203,8 +204,8 @@ class ClusterConfig:
     preferred    the server that is the first primary, and is labelled PRIMARY in heartbeats
     term         the default term for requests that do not name one
     terms        the only terms that requests may name; None allows any, and a term's first request opens it
-    catalog      a CSV file or spreadsheet of rooms; None means 380 classrooms and 60 labs (A1)
-    workers      the size of the request-reply worker pool (A5)
+    catalog      a CSV file or spreadsheet of rooms; None means 380 classrooms and 60 labs (requirement A1)
+    workers      the size of the request-reply worker pool (requirement A5)
     base_port    the start of the port range for endpoints that are not set explicitly; None uses the standard ports
     time_zone    the IANA time zone for displayed times; None uses each machine's local zone
     application  the application that the cluster runs
@@ -254,7 +255,7 @@ class ClusterConfig:
             self._refuse_exposure()
 
     def _refuse_exposure(self) -> None:
-        """Raise ConfigError for endpoints that are not on loopback: without keys, any host could use them."""
+        """Raise ConfigError for endpoints that are not on loopback: with security off, any host could use them."""
         for key, address in self.endpoints():
             if not key.endswith(".http") and not _is_loopback(address):
                 why = (
