@@ -119,15 +119,15 @@ def _changes_by_id(catalog: Catalog, changes: tuple[events.Moved, ...]) -> tuple
 def _correction_event(state: WriteModel, term: Term, command: Correct) -> events.Corrected:
     """Validate a correction and return its event. Raises _CorrectionRefused."""
     if len(command.changes) > CHANGES_MAX:
-        raise _CorrectionRefused(commands.BAD_FIELD, f"cambios: at most {CHANGES_MAX} in one message")
+        raise _CorrectionRefused(commands.BAD_FIELD, f"a correction may have at most {CHANGES_MAX} changes (cambios)")
     catalog = term.catalog
     moves = [_resolve_change(state, term, change) for change in command.changes]
     if len({(move.change.faculty_id, move.request_id, move.room) for move in moves}) < len(moves):
-        raise _CorrectionRefused(commands.BAD_FIELD, "cambios: a room of a transaction occurs twice")
+        raise _CorrectionRefused(commands.BAD_FIELD, "two changes (cambios) name the same room of one transaction")
     to_close, to_reopen = ([_position(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens))
     closing, reopening = catalog.mask(to_close), catalog.mask(to_reopen)
     if closing & reopening:
-        raise _CorrectionRefused(commands.BAD_FIELD, "cierra and abre name the same room")
+        raise _CorrectionRefused(commands.BAD_FIELD, "cannot both close (cierra) and reopen (abre) the same room")
     scratch = FreeRooms(term)
     scratch.free |= term.closed & reopening
     for move in moves:
@@ -152,7 +152,7 @@ def _correction_event(state: WriteModel, term: Term, command: Correct) -> events
     )  # fmt: skip
     if len(msgpack.packb(corrected)) > ENTRY_BYTES_MAX:
         raise _CorrectionRefused(
-            commands.BAD_FIELD, "cambios: too many changes for one event; send them in several messages"
+            commands.BAD_FIELD, "too many changes (cambios) for one event; send them in several messages"
         )
     return corrected
 
@@ -180,7 +180,7 @@ def _resolve_change(state: WriteModel, term: Term, change: Change) -> _ResolvedC
         raise _CorrectionRefused(commands.OVERTAKEN, overtaken)
     to = _position(catalog, to_id) if to_id else None
     if to is not None and room in stored.rooms.classrooms and catalog.rooms[to].kind == LAB:
-        raise _CorrectionRefused(commands.BAD_FIELD, f"{room_id} serves as a classroom, and {to_id} is a lab")
+        raise _CorrectionRefused(commands.BAD_FIELD, f"cannot replace classroom {room_id} with {to_id}, which is a lab")
     return _ResolvedChange(change, request_id, stored, room, to)
 
 

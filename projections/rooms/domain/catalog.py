@@ -326,7 +326,7 @@ def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Cat
         raise CatalogInvalid(problems)
     rows = _rows(rooms, missing)
     if (size_bytes := len(_packed(rows))) > _CATALOG_BYTES_MAX:
-        raise CatalogInvalid([f"the catalog takes {size_bytes} bytes, at most {_CATALOG_BYTES_MAX} fit one event"])
+        raise CatalogInvalid([f"the catalog is too large: {size_bytes} bytes, but the limit is {_CATALOG_BYTES_MAX}"])
     return _build(rooms, missing, _id_of(rows))
 
 

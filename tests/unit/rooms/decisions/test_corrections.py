@@ -107,9 +107,10 @@ def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> N
         (correct(("t1", "A1", "A3"), ("t1", "A2", "A3")), "NOT_FREE",
          "room A3 is not free: it is closed, or assigned twice"),
         (correct(("t1", "B1", "A3")), "OVERTAKEN", "transaction t1 of faculty 1 has no room B1 now"),
-        (correct(("t1", "A1", "B2")), "BAD_FIELD", "A1 serves as a classroom, and B2 is a lab"),
+        (correct(("t1", "A1", "B2")), "BAD_FIELD", "cannot replace classroom A1 with B2, which is a lab"),
         (correct(("t1", "A1", "Z9")), "NO_SUCH_ROOM", "the term has no room Z9"),
-        (correct(("t1", "A1", ""), ("t1", "A1", "A3")), "BAD_FIELD", "cambios: a room of a transaction occurs twice"),
+        (correct(("t1", "A1", ""), ("t1", "A1", "A3")), "BAD_FIELD",
+         "two changes (cambios) name the same room of one transaction"),
         (correct(("t1", "A1", None), closes=("A3", "A1")), "NOT_FREE",
          "no other room with 40 seats is free for Medicina instead of A1"),
         (correct()._replace(reason=""), "BAD_FIELD", None),
@@ -166,5 +167,5 @@ def test_more_changes_than_one_event_can_hold_are_refused() -> None:
     names = [f"{number:03d}{'中' * 190}" for number in range(120)]
     changes = [Change(1, name, driver.allocate(name, 1, 0).classrooms[0], "") for name in names]
     code, reason = refused(driver, Correct("c1", TERM, ANA, "flood", changes=tuple(changes)))
-    assert (code, reason) == ("BAD_FIELD", "cambios: too many changes for one event; send them in several messages")
+    assert (code, reason) == ("BAD_FIELD", "too many changes (cambios) for one event; send them in several messages")
     assert isinstance(driver.do(Correct("c1", TERM, ANA, "flood", changes=tuple(changes[:100]))), TermChangeResult)

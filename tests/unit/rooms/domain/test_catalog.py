@@ -97,7 +97,7 @@ def test_a_missing_column_is_named() -> None:
         ([], "1 to 2048 rooms"),
         ([Room(f"{n}", "lab", "B", 1) for n in range(2_049)], "1 to 2048 rooms"),
         ([Room(f"{n}", "lab", f"{n}", 1) for n in range(257)], "at most 256 buildings"),
-        ([Room(f"{n:0200}", "lab", "B", 1) for n in range(400)], "fit one event"),
+        ([Room(f"{n:0200}", "lab", "B", 1) for n in range(400)], "the catalog is too large"),
     ],
     ids=["none", "rooms", "buildings", "bytes"],
 )
