@@ -240,9 +240,9 @@ def _read(path: Path) -> str:
     except OSError as error:
         raise ConfigError("", f"{path}: {error.strerror or error}") from None
     except UnicodeDecodeError as error:
-        raise ConfigError("", f"{path}:{line_of(error)}: not UTF-8") from None
+        raise ConfigError("", f"{path}:{line_of(error)}: invalid text encoding; save the file as UTF-8") from None
     if len(data) > FILE_BYTES_MAX:
-        raise ConfigError("", f"{path}: longer than {FILE_BYTES_MAX} bytes")
+        raise ConfigError("", f"{path}: the file exceeds the limit of {FILE_BYTES_MAX} bytes")
     return text
 
 
@@ -379,7 +379,8 @@ def _faculties(
         try:
             default = default_faculty(faculty_id, root, base_port, known=names.get(faculty_id), places=places)
         except ConfigError as error:
-            raise ConfigError(f"faculties[{i}].endpoint", f"is required, as is http: {error.why}") from None
+            why = f"set both `endpoint` and `http` for this faculty: {error.why}"
+            raise ConfigError(f"faculties[{i}].endpoint", why) from None
         faculties.append(replace(default, **given))
     return tuple(faculties)
 

@@ -150,7 +150,7 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ('[engine]\nurls = ["http://h:1"]', 'aulario.toml:2: engine.urls: must be a list of URLs such as ["nats://'),
         ('[engine]\nurls = ["nats://h"]\nreplicas = 2', "aulario.toml:3: engine.replicas: must be 1 or 3 or 5, not 2"),
         ("[[faculties]]\nid = 0", "aulario.toml:2: faculties[0].id: must be between 1 and 2147483647, not 0"),
-        ("[[faculties]]\nid = 5000", "aulario.toml:1: faculties[0].endpoint: is required, as is http"),
+        ("[[faculties]]\nid = 5000", "aulario.toml:1: faculties[0].endpoint: set both `endpoint` and `http`"),
         ('[[faculties]]\nid = 1\n[faculties.programs]\none = "x"', "aulario.toml:3: faculties[0].programs: 'one' is"),
         (
             f'[[faculties]]\nid = 1\nprograms = {{{"9" * 5_000} = "x"}}',
@@ -160,7 +160,8 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ("base_port = 70000", "aulario.toml:1: base_port: must be between 1 and 65336, not 70000"),
         (
             "base_port = 20000\n[[faculties]]\nid = 88",
-            "aulario.toml:2: faculties[0].endpoint: is required, as is http: faculty 88 does not fit the 200 ports",
+            "aulario.toml:2: faculties[0].endpoint: set both `endpoint` and `http` for this faculty: "
+            "faculty 88 does not fit the 200 ports",
         ),
         (
             '[witness]\nendpoint = "tcp://h:70000"',
@@ -219,7 +220,7 @@ def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"missing\.toml: No such file"):
         load(tmp_path / "missing.toml", {}, {})
     (tmp_path / "latin.toml").write_bytes(b'term = "x"\nsecurity = "\xf1"\n')
-    with pytest.raises(ConfigError, match=r"latin.toml:2: not UTF-8"):
+    with pytest.raises(ConfigError, match=r"latin.toml:2: invalid text encoding; save the file as UTF-8"):
         load(tmp_path / "latin.toml", {}, {})
 
 

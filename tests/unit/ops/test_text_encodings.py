@@ -66,7 +66,7 @@ def test_results_of_several_files_put_together_are_read(tmp_path: Path) -> None:
     [
         ("results.jsonl", "results.jsonl, line 2: not UTF-8"),
         ("saved.json", "saved.json: line 2: not UTF-8"),
-        ("aulario.toml", "aulario.toml:2: not UTF-8"),
+        ("aulario.toml", "aulario.toml:2: invalid text encoding; save the file as UTF-8"),
         ("rooms.csv", "rooms.csv:2: not UTF-8"),
     ],
 )

@@ -115,7 +115,7 @@ def test_a_bad_file_is_named_with_line_and_key_and_exit_code_2(tmp_path: Path, t
         ('term = "x', "aulario.toml:1: Illegal character '\\n'"),
         ("x = " + "[" * 20_000, "aulario.toml: brackets are nested too deeply"),
         ("workers = " + "9" * 5_000, "aulario.toml: a number has too many digits"),
-        ("#" * (1 << 20), "aulario.toml: longer than 1048576 bytes"),
+        ("#" * (1 << 20), "aulario.toml: the file exceeds the limit of 1048576 bytes"),
         ('catalog = "none.csv"', "none.csv"),
     ],
     ids=lambda value: value[:20],
