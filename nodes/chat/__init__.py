@@ -1,1 +1,1 @@
-"""Processes of the chat application (manager, binder, lock service and stores), and its client library."""
+"""Processes of the chat application (manager, name service, lock service and stores), and its client library."""

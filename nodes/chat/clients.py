@@ -23,11 +23,11 @@ from nodes.keys.principals import Principal
 
 RENEW_S: Final = 2.0
 AWAY_S: Final = 0.1
-"""Delay between attempts to reach an unresponsive manager, in addition to each attempt's timeout."""
+"""Delay between attempts to reach an unresponsive chat server, in addition to each attempt's timeout."""
 
 HOLD_S: Final = 0.5
 READ_MAX: Final = 64
-"""Number of events after which the client acknowledges early. The manager allows four times as many unacknowledged."""
+"""Number of events after which the client acknowledges early. The server allows four times as many unacknowledged."""
 
 SEEN_MAX: Final = 1_000
 """Number of recent messages remembered to suppress duplicates."""
@@ -36,7 +36,7 @@ HELD_WITHIN_S: Final = 4.5
 """Timeout for acquiring a lock. It covers the three seconds in which a new lock service grants none."""
 
 PUBLISHED_WITHIN_S: Final = 6.0
-"""Timeout for publishing a message. It covers a manager failover."""
+"""Timeout for publishing a message. It covers a server failover."""
 
 
 class ChatEvent(NamedTuple):
@@ -63,7 +63,7 @@ OnEvent = Callable[[ChatEvent], None]
 
 
 class NumberedMessage(NamedTuple):
-    """A message that has been assigned a number."""
+    """An outgoing chat message with its sequence number in the group, which identifies it on a retry."""
 
     group: str
     number: int
@@ -94,8 +94,8 @@ class MessageSender:
     async def send(self, group: str, text: str) -> int:
         """Store a message and deliver it to everyone connected to the group.
 
-        Return the number of user screens that it was sent to. Raises DeliveryUnknown if it may have been sent,
-        RequestFailed if it was not.
+        Return the number of users' connected clients that it was sent to. Raises DeliveryUnknown if it may have been
+        sent, RequestFailed if it was not.
         """
         text = text.replace("\r\n", "\n").strip()
         if fault := wire.text_fault(text):
@@ -124,7 +124,7 @@ class MessageSender:
 
     @asynccontextmanager
     async def _locked(self, group: str) -> AsyncIterator[int]:
-        """Hold the group's write lock for the duration of the context, and yield the lock's number."""
+        """Hold the group's write lock during the block, and yield its number, which becomes the message's number."""
         async with self._send_lock:
             number: int = (await self._caller.ask(LOCKS, Lock(group), HELD_WITHIN_S))["number"]
             holding = asyncio.create_task(self._renew_lock(group, number))
@@ -157,7 +157,7 @@ def _send_error(message: NumberedMessage, failed: RequestFailed) -> RequestFaile
 
 
 class SubscriberClient:
-    """A client's subscription to groups. It renews its lease with the manager every RENEW_S."""
+    """A client's subscription to groups. It renews its lease with the chat server every RENEW_S."""
 
     def __init__(self, config: ClusterConfig, who: Principal, sockets: Sockets, on_event: OnEvent) -> None:
         self.caller = RpcClient(config, who, sockets, self._on_push)
@@ -190,7 +190,7 @@ class SubscriberClient:
         return groups
 
     async def unsubscribe(self, request: Any) -> None:
-        """End the subscription. Later messages will not be reported as missed. Raises RequestFailed."""
+        """End the subscription. Messages sent afterwards will not be reported to it as missed. Raises RequestFailed."""
         self.shown = {}
         if self._renewing is not None:
             self._renewing.cancel()
@@ -221,7 +221,7 @@ class SubscriberClient:
                 self._on_event(ChatEvent("BACK", {}))
 
     async def _resubscribe(self) -> bool:
-        """Log in again after a manager failover or an expired lease. Return whether that succeeded."""
+        """Log in again after a failover of the chat server or an expired lease. Return whether that succeeded."""
         request = self._subscription
         try:
             await self._sign_in(request._replace(again=True) if isinstance(request, Login) else request)
@@ -266,14 +266,17 @@ class SubscriberClient:
             self._on_event(ChatEvent("PRESENT", {"here": here}))
 
     async def close(self) -> None:
-        """Close the connections. Without `unsubscribe`, the manager drops the screen when its lease expires."""
+        """Close the connections.
+
+        Without `unsubscribe`, the chat server drops the subscription when its lease expires.
+        """
         if self._renewing is not None:
             self._renewing.cancel()
         await self.caller.close()
 
 
 class User:
-    """Chat client that receives the messages of a user's groups and sends messages with `send` (OP2)."""
+    """Chat client that receives the messages of a user's groups and sends messages with `send`."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
         """Load the user's keys. Raises KeysError."""
@@ -290,15 +293,15 @@ class User:
         return self._screen.shown
 
     async def login(self, shown: Mapping[str, int] | None = None) -> Sequence[str]:
-        """Log in (OP1) and return the user's groups. Raises RequestFailed.
+        """Log in (exercise operation OP1) and return the user's groups. Raises RequestFailed.
 
-        To resume an earlier session on the same screen, pass that User's `shown`. Any mapping, even an empty one,
-        enables the GROUPS and PRESENT events (see ChatEvent).
+        To resume an earlier session in the same window or terminal, pass that User's `shown`. Any mapping, even an
+        empty one, enables the GROUPS and PRESENT events (see ChatEvent).
         """
         return await self._screen.subscribe(Login(shown=shown, counts=shown is not None))
 
     async def logout(self) -> None:
-        """Log out (OP3). Raises RequestFailed."""
+        """Log out (exercise operation OP3). Raises RequestFailed."""
         await self._screen.unsubscribe(Logout())
 
     async def members(self, group: str) -> Said:
@@ -317,26 +320,26 @@ class Censor:
     """Chat client for a moderator, who reads the messages of one group at a time."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
-        """Load the censor's keys. Raises KeysError."""
+        """Load the moderator's keys. Raises KeysError."""
         self._screen = SubscriberClient(config, Principal(CENSOR, name), sockets, on_event)
         self.caller = self._screen.caller
         self.groups = self.caller.groups
         self.close = self._screen.close
 
     async def follow(self, group: str, shown: Mapping[str, int] | None = None) -> None:
-        """Start following a group (OP4). `shown` is as in `User.login`.
+        """Start following a group (exercise operation OP4). `shown` is as in `User.login`.
 
         Raises RequestFailed, with code FOLLOWING if this client already follows another group.
         """
         await self._screen.subscribe(Follow(group, shown))
 
     async def stop(self) -> None:
-        """Stop following the group (OP5). Raises RequestFailed."""
+        """Stop following the group (exercise operation OP5). Raises RequestFailed."""
         await self._screen.unsubscribe(Unfollow())
 
 
 class Advertiser:
-    """Chat client that sends adverts to any group with `send` (OP6)."""
+    """Chat client that sends adverts to any group with `send` (exercise operation OP6)."""
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets) -> None:
         """Load the advertiser's keys. Raises KeysError."""

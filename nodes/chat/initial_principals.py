@@ -1,4 +1,7 @@
-"""Principals whose keys are created with a chat cluster. Keys for people are created by `aulario chat person`."""
+"""The identities (principals) that get keys when a chat cluster is created.
+
+People get theirs from `aulario chat person`.
+"""
 
 from __future__ import annotations
 

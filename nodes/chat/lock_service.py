@@ -1,6 +1,7 @@
 """Lock service process, the I/O layer around nodes.chat.lock_table.
 
-It obtains an epoch from the manager and regularly confirms that this epoch is still the latest.
+It obtains an epoch (a generation number) from the chat server, and regularly confirms that no newer lock service has
+started.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class LockServiceReplaced(EsError):
 
 
 class LockService(ChatService):
-    """Serve Lock, Hold and Unlock requests."""
+    """Serve requests to acquire (`Lock`), renew (`Hold`) and release (`Unlock`) a chat group's write lock."""
 
     door = LOCKS
 
@@ -62,7 +63,7 @@ class LockService(ChatService):
                 self._answer(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
 
     def on_turn(self, now: ClockReading) -> None:
-        """Answer waiting requests, obtain or confirm the epoch, and register with the binder."""
+        """Answer waiting lock requests, obtain or confirm this service's epoch, and register with the name service."""
         for answer in self._locks.tick(now.boot_us):
             self._reply(answer)
         if now.boot_us >= self._ask_us:
@@ -91,8 +92,9 @@ class LockService(ChatService):
         self._answer(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
 
     def _on_manager(self, reply: Mapping[str, Any], now: ClockReading) -> None:
-        """Handle the manager's reply with the latest epoch. Raises LockServiceReplaced if it is later than this
-        service's.
+        """Adopt or confirm the epoch in a chat server's reply.
+
+        Raises LockServiceReplaced if a newer lock service exists.
         """
         epoch = reply.get("epoch")
         if reply.get("code") != OK or not isinstance(epoch, int):

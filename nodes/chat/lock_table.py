@@ -43,7 +43,7 @@ class _Lease(NamedTuple):
 
 
 class LockAnswer(NamedTuple, Generic[W]):
-    """Reply to a waiter: OK with the lock's number, or BUSY."""
+    """The reply to a queued lock request: OK with the lock's number, or BUSY if it waited too long."""
 
     waiter: W
     code: str
@@ -68,13 +68,15 @@ class LockTable(Generic[W]):
         self._confirmed_us = -CONFIRMED_US
 
     def begin(self, epoch: int, now_us: int) -> None:
-        """Set the epoch assigned by the manager. After epoch 1, locks are granted only once SUCCESSION_US has passed.
+        """Set this lock service's epoch (its generation number).
+
+        After epoch 1, wait SUCCESSION_US before granting locks, so that those of the previous service have expired.
         """
         self.epoch = epoch
         self._opens_us = now_us + (SUCCESSION_US if epoch > 1 else 0)
 
     def confirm(self, asked_us: int) -> None:
-        """Record the manager's confirmation that this is the latest service, for a request sent at `asked_us`."""
+        """Record the chat server's confirmation, requested at `asked_us`, that no newer lock service has started."""
         self._confirmed_us = max(self._confirmed_us, asked_us)
 
     def gives(self, now_us: int) -> bool:
@@ -128,7 +130,7 @@ class LockTable(Generic[W]):
             del self._waiting[writer]
 
     def deadline(self) -> int | None:
-        """Return the boot time in µs at which `tick` next has work to do, or None."""
+        """Return the time, in µs since boot, at which `tick` next has work to do, or None."""
         waiting = [request.until_us for request in self._waiting.values()]
         return min([*waiting, *(held.until_us for held in self.held.values())], default=None) if waiting else None
 

@@ -1,6 +1,6 @@
-"""Client interface of the chat manager (G in docs/exercise.md).
+"""Client interface of the chat server, which docs/exercise.md calls the manager (G).
 
-Changes to groups and users are submitted to the replicated log. The hub handles subscriptions and messages.
+Changes to groups and users are submitted to the replicated log. `SubscriptionHub` handles subscriptions and messages.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ from projections.chat.group_membership import NAME, UNKNOWN_GROUP, UNKNOWN_USER,
 
 REGISTER_US: Final = 1_000_000
 LOAD_US: Final = 250_000
-"""Interval at which a new manager repeats its request for recent message numbers to a store that has not replied."""
+"""Interval at which a new primary repeats its request for recent message numbers to a store that has not replied."""
 
 SHOWN_MAX: Final = 1_000
 """Maximum number of member names in a ShowGroup reply. The reply's `count` includes all members."""
@@ -70,7 +70,7 @@ class ManagerFrontend(ApplicationFrontend):
         self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
-        """Serve `/groups`, the list from which censors and advertisers choose a group."""
+        """Return the HTTP document `/groups`, the list from which moderators and advertisers choose a group."""
         return {"/groups": self._groups}
 
     def _groups(self) -> bytes:
@@ -120,7 +120,7 @@ class ManagerFrontend(ApplicationFrontend):
                     self._reply(asked, refusal)
 
     def _reply_subscribed(self, asked: IncomingRequest, code: str) -> None:
-        """Reply to a Login or Follow request with the groups that the screen is subscribed to."""
+        """Reply to a Login or Follow request with the groups that the client is subscribed to."""
         groups = sorted(self._hub.screens[asked.session].topics) if code == OK else ()
         self._reception.answer(asked, code, groups=groups)
 
@@ -153,7 +153,7 @@ class ManagerFrontend(ApplicationFrontend):
         return self._lines.deadline() if due_us is None else min(due_us, self._lines.deadline())
 
     def on_turn(self, now: ClockReading) -> None:
-        """Load recent message numbers, expire subscriptions, deliver events and register with the binder."""
+        """Load recent message numbers, expire subscriptions, deliver events and register with the name service."""
         self._lines.tick(now)
         self._check_role(now)
         if not self._replica.active:
@@ -170,7 +170,7 @@ class ManagerFrontend(ApplicationFrontend):
             self._lines.ask(BINDER, Register(self._own.requests, self._replica.node.epoch, self._own.http), now)
 
     def _check_role(self, now: ClockReading) -> None:
-        """Reset the hub, dropping all subscriptions, whenever this server becomes or stops being the primary."""
+        """Drop all subscriptions whenever this server becomes or stops being the primary."""
         leading = self._replica.leading if self._replica.active else None
         if leading is not self._leading:
             self._leading = leading
@@ -178,7 +178,7 @@ class ManagerFrontend(ApplicationFrontend):
             self._register_us = self._load_us = 0
 
     def _on_recent(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
-        """Handle a store's reply with its recent message numbers."""
+        """Load a message store's reply, which lists the numbers of each group's most recent messages."""
         if reply.get("code") == OK:
             self._hub.load(store, reply["numbers"])
 

@@ -1,4 +1,4 @@
-"""A store's SQLite database of messages, and the thread that accesses it.
+"""The SQLite database of a chat message store, and the thread that accesses it.
 
 The event loop never waits for the disk. Jobs that are queued together are committed in one transaction.
 """
@@ -25,7 +25,7 @@ PAGE_BYTES_MAX: Final = 32 << 10
 
 PAGE_RECORDS_MAX: Final = 500
 RECENT_MAX: Final = 2_000
-"""Maximum number of recent message numbers sent to a new manager."""
+"""Maximum number of recent message numbers sent to a new primary."""
 
 _SCHEMA: Final = f"""
 CREATE TABLE message (
@@ -127,7 +127,7 @@ class MessageDatabase:
         return self._page("number", '"group" = ? AND number > ?', (group, after))
 
     def arrived(self, after: int) -> MessagePage:
-        """Return a page of the messages that arrived after position `after`."""
+        """Return a page of messages in order of arrival at this store, starting after the one at position `after`."""
         return self._page("place", "place > ?", (after,))
 
     def recent_numbers(self) -> Mapping[str, list[int]]:
@@ -143,12 +143,12 @@ class MessageDatabase:
         return found
 
     def copied(self, store: str) -> tuple[str, int]:
-        """Return the database id and arrival position up to which another store has been copied."""
+        """Return how far another store's messages have been copied: its database id and the last arrival position."""
         found = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
         return found or ("", 0)
 
     def copy(self, store: str, file: str, records: Iterable[MessageRecord], place: int) -> None:
-        """Insert records copied from another store and save the position reached."""
+        """Insert messages copied from another store, and save how far its database has been copied (`place`)."""
         for record in records:
             self.add(record)
         self._sql.execute("INSERT OR REPLACE INTO copied VALUES (?, ?, ?)", (store, file, place))

@@ -1,4 +1,4 @@
-"""Prometheus metrics of the messenger's hub. Only the primary has connected clients."""
+"""Prometheus metrics of chat subscriptions and deliveries. Only the primary has connected clients."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nodes.process.loop import read_clock
 
 
 class SubscriptionMetrics(Collector):
-    """Read the hub's counters at each scrape."""
+    """Export the counters of a `SubscriptionHub` at each Prometheus scrape."""
 
     def __init__(self, hub: SubscriptionHub[Any]) -> None:
         self._hub = hub

@@ -1,4 +1,4 @@
-"""Service registry that tells clients where the manager, the lock service and the stores are.
+"""The name service (binder), which tells clients where the chat server, lock service and message stores are.
 
 Clients only need the binder's address. Its entries are kept in memory: services re-register every second, so a
 restarted binder is complete again within a second.

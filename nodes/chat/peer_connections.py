@@ -27,19 +27,19 @@ OnAnswer: TypeAlias = Callable[[Mapping[str, Any], ClockReading], None]
 
 
 def asked_us(answer: Mapping[str, Any]) -> int:
-    """Return the boot time at which the request for this reply was sent."""
+    """Return when the request behind this reply was sent, in µs since boot. Its transaction id holds that time."""
     return int(answer["transaction_id"])
 
 
 def forget(answer: Mapping[str, Any], now: ClockReading) -> None:
-    """Discard a reply. Servers and stores re-register periodically regardless of the binder's reply."""
+    """Ignore the name service's reply to a registration; servers and stores re-register periodically anyway."""
 
 
 class PeerConnections:
     """Manage a process's outgoing connections, reopening them when its key files change."""
 
     def __init__(self, config: ClusterConfig, own: Principal, loop: Loop, context: Context) -> None:
-        """Load the keys of `own`. Raises KeysError."""
+        """Load the keys of this process, whose identity is `own`. Raises KeysError."""
         self._security = security_of(config, own)
         self._loop, self._context = loop, context
         self._calls = Reconnector(loop, context)
@@ -58,7 +58,7 @@ class PeerConnections:
             send_parts(self._sockets[peer], b"", question(request, str(now.boot_us)))
 
     def deadline(self) -> int:
-        """Return the boot time in µs at which `tick` is next due."""
+        """Return the time, in µs since boot, at which `tick` is next due."""
         return self._refresh_us
 
     def tick(self, now: ClockReading) -> None:

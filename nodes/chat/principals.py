@@ -39,7 +39,7 @@ LOCKS: Final = "locks"
 
 
 def service_of(who: Principal) -> str:
-    """Return the name under which a process registers with the binder.
+    """Return the name under which a process registers with the name service.
 
     All servers share one name and all lock services another, because only one of each is active at a time.
     """

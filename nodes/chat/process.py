@@ -1,4 +1,4 @@
-"""Entry points of the chat processes: the manager's servers (nodes.replication.server) and the auxiliary services."""
+"""Entry points of the chat processes: the replicated servers (nodes.replication.server) and the auxiliary services."""
 
 from __future__ import annotations
 
@@ -33,17 +33,17 @@ _SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
 
 
 def run_server(config: ClusterConfig, name: str) -> None:
-    """Run the named manager server until SIGTERM or SIGINT. Raises the same errors as nodes.replication.server.run."""
+    """Run the named chat server until SIGTERM or SIGINT. Raises the same errors as nodes.replication.server.run."""
     server.run(config, name, application(config, config.server(name)))
 
 
 def application(config: ClusterConfig, own: ServerConfig) -> Application:
-    """Return the chat application for the server `own`."""
+    """Return the chat `Application` (state machine, front end and permissions) for the server configured by `own`."""
     return Application(GroupRegistry(), partial(ManagerFrontend, config, own), ROLES)
 
 
 def run_part(config: ClusterConfig, name: str) -> None:
-    """Run the named binder, lock service or store until SIGTERM or SIGINT.
+    """Run the named name service (binder), lock service or store until SIGTERM or SIGINT.
 
     Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or LockServiceReplaced.
     """

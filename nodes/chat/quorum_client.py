@@ -22,7 +22,7 @@ STORES: Final = tuple(f"{STORE}-{number}" for number in range(1, COPIES + 1))
 
 
 class QuorumClient:
-    """Read from and write to the five stores as one principal."""
+    """Read and write chat messages on the five stores, waiting for a quorum of two."""
 
     def __init__(self, caller: RpcClient) -> None:
         self._caller = caller

@@ -1,6 +1,6 @@
 """Numbers of each group's most recent messages, used to work out which messages a client missed.
 
-After a failover, the new manager reloads them from the stores.
+After a failover, the new primary reloads them from the message stores.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class RecentNumbers:
             del known[next(iter(known))]
 
     def remove(self, group: str, number: int) -> None:
-        """Remove a message that has been stored but not yet published."""
+        """Forget the number of a message that has been stored but not yet published."""
         self._groups.get(group, {}).pop(number, None)
 
     def newest(self, group: str) -> int:

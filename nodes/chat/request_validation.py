@@ -79,7 +79,7 @@ class RequestValidator:
         self.send(asked.session, encode_map(reply, asked.encoding))
 
     def send(self, session: PeerSession, payload: bytes, *more: bytes) -> None:
-        """Send a payload to a session, counting it if it cannot be delivered."""
+        """Send a payload to a client connection. If it cannot be delivered, count the failure."""
         why = self._listener().send(session, b"", payload, *more)
         if why is not None:
             self.refused[why] += 1

@@ -1,7 +1,7 @@
 """Client that sends one principal's requests to chat services by name.
 
-Addresses come from the binder. A request is retried until it is answered or times out, each time at the service's
-current address.
+Addresses come from the name service (binder). A request is retried until it is answered or times out, each time at the
+service's current address.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ def open_sockets() -> Iterator[Sockets]:
 
 @asynccontextmanager
 async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[RpcClient]:
-    """Yield a short-lived RpcClient with its own context. Raises KeysError."""
+    """Yield a short-lived RpcClient with its own ZeroMQ context. Raises KeysError."""
     with open_sockets() as sockets:
         caller = RpcClient(config, who, sockets)
         try:
@@ -159,7 +159,10 @@ class RpcClient:
         self._connections.clear()
 
     async def _ask_once(self, service: str, request: Any, transaction_id: str) -> Said:
-        """Make one attempt. Return an empty mapping if it times out (AGAIN_S) or the service is not registered."""
+        """Send the request once.
+
+        Return an empty mapping if no reply comes within AGAIN_S or the service is not registered.
+        """
         connection = await self._connected(service)
         if connection is None:
             return {}
@@ -182,7 +185,7 @@ class RpcClient:
         return known
 
     async def _look_up(self, service: str) -> None:
-        """Refresh the service addresses from the binder."""
+        """Refresh the service addresses from the name service."""
         if service == "binder":
             return
         answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._numbers)}")

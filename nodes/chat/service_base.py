@@ -1,4 +1,4 @@
-"""Base class and I/O layer for the auxiliary chat services: the binder, lock services and stores.
+"""Base class and I/O layer for the auxiliary chat services: the name service, lock services and message stores.
 
 Each runs as a process with one listening socket.
 """
@@ -59,7 +59,7 @@ class ChatService:
         """Run periodic work at the end of a loop iteration."""
 
     def deadline(self) -> int | None:
-        """Return the boot time in µs by which `on_turn` must be called, or None if there is no deadline."""
+        """Return the time, in µs since boot, by which `on_turn` must be called, or None if there is no deadline."""
         return None
 
     def facts(self) -> Mapping[str, int]:
@@ -75,7 +75,7 @@ class ChatService:
 
 
 class ServiceRunner(Collector):
-    """Run a service as an event loop `LoopParticipant`: own its listening socket and export its metrics."""
+    """Run a chat service in the event loop: own its listening socket and export its metrics."""
 
     def __init__(
         self, around: ServiceContext, service: ChatService, context: sockets.Context, authenticator: Authenticator

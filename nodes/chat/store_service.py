@@ -30,7 +30,7 @@ COPY_US: Final = 1_000_000
 
 
 class StoreService(ChatService):
-    """Serve Store, Read, Copy and Recent requests from the local database."""
+    """Serve requests to store, read and copy chat messages, using the local database."""
 
     door = STORES
 
@@ -75,7 +75,7 @@ class StoreService(ChatService):
                 self._worker.submit(lambda file: file.recent_numbers(), lambda numbers: send_reply(numbers=numbers))
 
     def on_turn(self, now: ClockReading) -> None:
-        """Every COPY_US, register with the binder and poll the other stores for new messages."""
+        """Periodically (COPY_US) register with the name service and poll the other stores for new messages."""
         if now.boot_us < self._due_us:
             return
         self._due_us = now.boot_us + COPY_US

@@ -1,9 +1,9 @@
-"""Publish/subscribe core of the chat manager. It does no I/O: time is an argument and sessions are opaque.
+"""Publish/subscribe core of the chat server. It does no I/O: time is an argument and sessions are opaque.
 
 Each group has one topic. A screen is one connected client, such as a browser tab or a terminal. A user subscribes to
-all of their groups, a censor to the one group that they follow. A person can use several screens at once, and all
-receive the same events. Subscriptions are leases that expire unless renewed within LEASE_US. Messages are not queued
-for disconnected screens, only counted.
+all of their groups, a moderator (censor) to the one group that they follow. A person can use several screens at once,
+and all receive the same events. Subscriptions are leases that expire unless renewed within LEASE_US. Messages are not
+queued for disconnected screens, only counted.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ from projections.chat.group_membership import NAME, UNKNOWN_GROUP, UNKNOWN_USER,
 
 LEASE_US: Final = 6_000_000
 SETTLING_US: Final = LEASE_US
-"""For this long after a manager failover, reconnecting users are not announced with a HERE event."""
+"""For this long after a server failover, reconnecting users are not announced with a HERE event."""
 
 HOLD_US: Final = 1_500_000
-"""How long a new manager delays messages, so that the previous manager's screens can reconnect and miss nothing."""
+"""How long a new primary delays messages, so that the old primary's clients can reconnect and miss nothing."""
 
 LOADED_WITHIN_US: Final = 3_000_000
-"""How much longer than HOLD_US a new manager delays messages while waiting for the stores to reply."""
+"""How much longer than HOLD_US a new primary delays messages while waiting for the stores to reply."""
 
 UNREAD_MAX: Final = 256
-"""Maximum number of unacknowledged events per screen. Further events are dropped and missed messages reported."""
+"""Maximum number of unacknowledged events per client. Further events are dropped and missed messages reported."""
 
 DELIVERIES_MAX: Final = 2_000
 """Maximum number of deliveries per loop iteration. A primary whose loop stalls loses its role."""
@@ -43,14 +43,14 @@ PUBLICATIONS_MAX: Final = 1_000
 """Maximum number of events awaiting delivery. Beyond it, publishing is refused."""
 
 NAMED_MAX: Final = 20
-"""Largest group in which every arrival and departure is announced, even to screens that asked for counts only."""
+"""Largest group in which every arrival and departure is announced, even to clients that asked for counts only."""
 
 S = TypeVar("S", bound=Hashable)
 
 
 @dataclass(eq=False, slots=True)
 class Subscriber(Generic[S]):
-    """One subscribed client connection.
+    """One subscribed client connection, called a screen.
 
     `topics` is shared by all screens of one person. `sent` counts the events addressed to the screen, `read` those that
     it has acknowledged, and `missed` the dropped messages that have not been reported to it yet.
@@ -68,15 +68,15 @@ class Subscriber(Generic[S]):
     """Number of the last message shown before login, by group. None once missed messages have been reported."""
 
     is_told: bool = False
-    """Whether the screen asked for GROUPS and MISSED events."""
+    """Whether the client asked for GROUPS and MISSED events."""
 
     wants_counts: bool = False
-    """Whether the screen receives online counts for large groups instead of HERE and GONE events."""
+    """Whether the client receives online counts for large groups instead of HERE and GONE events."""
 
 
 @dataclass(eq=False, slots=True)
 class OnlineUser(Generic[S]):
-    """An online user or censor, with their subscriptions and screens."""
+    """An online user or moderator, with their subscriptions and connected clients (screens)."""
 
     topics: set[str] = field(default_factory=set)
     screens: dict[S, Subscriber[S]] = field(default_factory=dict)
@@ -84,9 +84,9 @@ class OnlineUser(Generic[S]):
 
 @dataclass(eq=False, slots=True)
 class _QueuedEvent:
-    """An event for many screens, encoded at most once per encoding.
+    """An event for many clients, serialized at most once per format (msgpack or JSON).
 
-    `asked_us` is the boot time at which a message was received, or None for a notification.
+    `asked_us` is when a message was received, in µs since boot, or None for a notification.
     """
 
     body: Mapping[str, Any]
@@ -100,7 +100,7 @@ class _QueuedEvent:
 
 
 class Delivery(NamedTuple, Generic[S]):
-    """An encoded event for one screen. `number` is its sequence number among that screen's events."""
+    """An encoded event for one client. `number` is its sequence number among that client's events."""
 
     session: S
     payload: bytes
@@ -111,7 +111,7 @@ class SubscriptionHub(Generic[S]):
     """Track subscriptions to chat groups and fan out events to them.
 
     `registry` holds only committed state, because a login checked against uncommitted state could miss a membership. It
-    starts from the committed state `begin`, or empty.
+    starts from the `begin` argument, if given, and is otherwise empty.
     """
 
     def __init__(self, begin: Fold | None = None) -> None:
@@ -122,7 +122,7 @@ class SubscriptionHub(Generic[S]):
         self.topics: dict[str, dict[Principal, OnlineUser[S]]] = {}
         self.people: dict[Principal, OnlineUser[S]] = {}
         self.screens: OrderedDict[S, Subscriber[S]] = OrderedDict()
-        """Ordered by last renewal, oldest first."""
+        """The subscribed client connections, ordered by last lease renewal, oldest first."""
 
         self._users_here = Counter[str]()
         self._settled_us = 0
@@ -133,8 +133,7 @@ class SubscriptionHub(Generic[S]):
         self._waiting: deque[tuple[_QueuedEvent, Iterator[Subscriber[S]]]] = deque()
         self.published = self.delivered = self.missed = self.lost = 0
         self.on_sent: Callable[[int], None] = lambda _: None
-        """Called after a message or advert has been sent to all its screens, with the boot time in µs of its arrival.
-        """
+        """Called after a message or advert has been sent to all recipients, with its arrival time in µs since boot."""
 
     @property
     def registry(self) -> GroupRegistry:
@@ -173,7 +172,8 @@ class SubscriptionHub(Generic[S]):
     def begin(self, now_us: int) -> None:
         """Start as the new primary, with no subscribers.
 
-        Messages are delayed until HOLD_US has passed and `load` has been called for two stores.
+        To let clients reconnect, messages are delayed until HOLD_US has passed and the recent message numbers of two
+        stores have been loaded (`load`).
         """
         self.screens.clear()
         self.people.clear()
@@ -188,7 +188,7 @@ class SubscriptionHub(Generic[S]):
         self._stores.clear()
 
     def lacks(self, store: Hashable) -> bool:
-        """Return whether the hub still needs the recent message numbers of `store`."""
+        """Return whether the numbers of the recent messages in `store` still have to be loaded after a failover."""
         return self._held_until_us is not None and store not in self._stores
 
     def load(self, store: Hashable, numbers: Mapping[str, Iterable[int]]) -> None:
@@ -206,7 +206,10 @@ class SubscriptionHub(Generic[S]):
         return True
 
     def _release(self) -> None:
-        """Stop delaying messages, and tell each screen what it missed. Delayed messages do not count as missed."""
+        """End the message delay that follows a failover, and tell each client which messages it missed.
+
+        Delayed messages do not count as missed.
+        """
         self._held_until_us = None
         for group, number in self._held:
             self._numbers.remove(group, number)
@@ -220,7 +223,10 @@ class SubscriptionHub(Generic[S]):
         self, who: Principal, session: S, encoding: Encoding, now_us: int, *, again: bool,
         shown: Mapping[str, int] | None = None, counts: bool = False,
     ) -> str:  # fmt: skip
-        """Subscribe a user to their groups and announce their arrival (OP1). Return the reply code."""
+        """Subscribe a user to their groups and announce their arrival (exercise operation OP1).
+
+        Return the reply code.
+        """
         groups = self.registry.users.get(who.name)
         if groups is None:
             return UNKNOWN_USER
@@ -231,7 +237,10 @@ class SubscriptionHub(Generic[S]):
         return OK
 
     def logout(self, who: Principal, session: S) -> None:
-        """Unsubscribe a screen (OP3). A user's departure is announced when their last screen is gone."""
+        """Unsubscribe a client (exercise operation OP3).
+
+        A user's departure is announced when their last client is gone.
+        """
         screen = self.screens.get(session)
         if screen is not None:
             self._remove_screen(screen)
@@ -240,7 +249,10 @@ class SubscriptionHub(Generic[S]):
         self, who: Principal, session: S, encoding: Encoding, group: str, now_us: int,
         shown: Mapping[str, int] | None = None,
     ) -> str:  # fmt: skip
-        """Subscribe a censor to one group (OP4), switching their other screens to it. Return the reply code."""
+        """Subscribe a moderator, with all of their clients, to one group (exercise operation OP4).
+
+        Return the reply code.
+        """
         if group not in self.topics:
             return UNKNOWN_GROUP
         screen = self.screens.get(session)
@@ -250,7 +262,10 @@ class SubscriptionHub(Generic[S]):
         return OK
 
     def renew(self, who: Principal, session: S, read: int, now_us: int) -> tuple[str, int]:
-        """Renew a screen's lease and acknowledge `read` events. Return the reply code and the number of events sent."""
+        """Renew a client's lease and record that it has read `read` events.
+
+        Return the reply code and the number sent.
+        """
         screen = self.screens.get(session)
         if screen is None:
             return NOT_HERE, 0
@@ -263,8 +278,7 @@ class SubscriptionHub(Generic[S]):
         return OK, screen.sent
 
     def users_here(self, session: S) -> Mapping[str, int] | None:
-        """Return the number of online users in each of a screen's large groups, or None if it did not ask for counts.
-        """
+        """Return the number of online users in each of a client's large groups, or None if it wants no counts."""
         screen = self.screens.get(session)
         if screen is None or not screen.wants_counts:
             return None
@@ -284,7 +298,7 @@ class SubscriptionHub(Generic[S]):
             self._remove_screen(screen, lost=True)
 
     def deadline(self) -> int | None:
-        """Return the boot time in µs at which `tick` or `deliveries` next has work to do, or None."""
+        """Return the time, in µs since boot, at which `tick` or `deliveries` next has work to do, or None."""
         if self._waiting:
             return 0
         expiry_us = next((screen.until_us for screen in self.screens.values()), None)
@@ -296,7 +310,10 @@ class SubscriptionHub(Generic[S]):
         self, who: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
         shown: Mapping[str, int] | None, *, counts: bool = False,
     ) -> None:  # fmt: skip
-        """Add or refresh a screen and subscribe it to `groups`. Its event counters restart unless this is a retry."""
+        """Add or refresh a client connection and subscribe it to `groups`.
+
+        Reset its event counters unless this is a retry.
+        """
         person = self.people.setdefault(who, OnlineUser())
         screen = self.screens.get(session)
         is_repeated = screen is not None and shown is not None
@@ -328,7 +345,7 @@ class SubscriptionHub(Generic[S]):
         person.topics.update(wanted)
 
     def _remove_screen(self, screen: Subscriber[S], *, lost: bool = False) -> None:
-        """Remove a screen, and its person too if it was their last one."""
+        """Remove a client connection. If it was the person's last one, mark the person as offline."""
         who, person = screen.who, self.people[screen.who]
         del self.screens[screen.session], person.screens[screen.session]
         if person.screens:
@@ -342,9 +359,9 @@ class SubscriptionHub(Generic[S]):
     # -- publishing
 
     def publish(self, who: Principal, message: Publish, now: ClockReading) -> int | None:
-        """Queue a message (OP2) or advert (OP6) for every screen subscribed to the group.
+        """Queue a message (OP2) or advert (OP6) for every client subscribed to the group.
 
-        Return the number of user screens addressed (censors are not counted), or None if the group does not exist.
+        Return the number of users' clients addressed (moderators are not counted), or None if the group does not exist.
         """
         topic = self.topics.get(message.group)
         if topic is None:
@@ -357,7 +374,7 @@ class SubscriptionHub(Generic[S]):
         return sum(screen.who.kind == USER for screen in screens)
 
     def _notify(self, body: Mapping[str, Any], groups: Iterable[str]) -> None:
-        """Queue a presence event once for each screen subscribed to any of `groups`."""
+        """Queue an online or offline notification once for each client subscribed to any of `groups`."""
         screens: dict[Subscriber[S], None] = {}
         for group in groups:
             is_large = self._is_large(group)
@@ -368,7 +385,7 @@ class SubscriptionHub(Generic[S]):
         self._publish(body, list(screens))
 
     def _send_missed(self, screen: Subscriber[S]) -> None:
-        """Send a newly logged-in screen its groups and the numbers of the messages that it missed."""
+        """Send a newly logged-in client its groups and the numbers of the messages that it missed."""
         shown, screen.shown = screen.shown, None
         if shown is None:
             return
@@ -378,7 +395,7 @@ class SubscriptionHub(Generic[S]):
         self._send({**self._groups_event(screen.topics), "missed": missed, "numbers": numbers}, [screen])
 
     def _send_groups(self, person: OnlineUser[S]) -> None:
-        """Notify a person's screens of a membership change, except screens still waiting for `_release`."""
+        """Send a person's new group list to their clients, except those waiting for the post-failover delay to end."""
         screens = [screen for screen in person.screens.values() if screen.is_told and screen.shown is None]
         self._send(self._groups_event(person.topics), screens)
 

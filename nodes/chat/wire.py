@@ -1,8 +1,8 @@
 """Message types, validation and encoding of the chat protocol (docs/messages.md).
 
-A message is one map, encoded as msgpack or JSON. In a request, `tipo` is the request type and `transaction_id` matches
-the reply to it. A reply has a `code`, which is OK or an error code. A message without `transaction_id` is a pushed
-event.
+A message is one map, encoded as msgpack or JSON. In a request, the field `tipo` is the request type and
+`transaction_id` matches the reply to it. A reply has a `code`, which is OK or an error code. A message without
+`transaction_id` is a pushed event.
 """
 
 from __future__ import annotations
@@ -53,9 +53,9 @@ NOT_KNOWN: Final = "NOT_KNOWN"
 
 
 class Login(NamedTuple):
-    """Subscribe to the user's groups (OP1).
+    """Subscribe to the user's groups (exercise operation OP1).
 
-    `again` marks a reconnection by a user who never logged out, as after a manager failover.
+    `again` marks a reconnection by a user who never logged out, as after a server failover.
 
     `shown` maps each group to the number of the last message that the client has shown, and may be empty. If it is
     present, the client receives its groups and the number of messages it missed. With `counts`, it receives online
@@ -68,13 +68,13 @@ class Login(NamedTuple):
 
 
 class Renew(NamedTuple):
-    """Renew the subscription's lease, and acknowledge `read` events since login."""
+    """Renew the subscription's lease. `read` is the number of events that the client has read since login."""
 
     read: int
 
 
 class Logout(NamedTuple):
-    """End a user's subscription (OP3)."""
+    """End a user's subscription (exercise operation OP3)."""
 
 
 class Publish(NamedTuple):
@@ -87,14 +87,17 @@ class Publish(NamedTuple):
 
 
 class Follow(NamedTuple):
-    """Subscribe a censor to a group (OP4). `shown` is as in Login."""
+    """Subscribe a moderator to a group (exercise operation OP4).
+
+    `shown` maps groups to the last message shown, as in `Login`.
+    """
 
     group: str
     shown: Mapping[str, int] | None = None
 
 
 class Unfollow(NamedTuple):
-    """End a censor's subscription (OP5)."""
+    """End a moderator's subscription (exercise operation OP5)."""
 
 
 class ShowGroup(NamedTuple):
@@ -113,20 +116,20 @@ class ShowUser(NamedTuple):
 
 
 class Lock(NamedTuple):
-    """Acquire a group's write lock."""
+    """Request to acquire a chat group's write lock."""
 
     group: str
 
 
 class Hold(NamedTuple):
-    """Renew the lease of lock `number`."""
+    """Request to renew the lease on the group write lock with this `number`."""
 
     group: str
     number: int
 
 
 class Unlock(NamedTuple):
-    """Release lock `number`."""
+    """Request to release the group write lock with this `number`."""
 
     group: str
     number: int
@@ -169,7 +172,7 @@ class Recent(NamedTuple):
 
 
 class Register(NamedTuple):
-    """Register the sender's request endpoint with the binder.
+    """Register the sender's request endpoint with the name service.
 
     If two processes share a service name (nodes.chat.principals.service_of), the later epoch wins.
     """
@@ -191,7 +194,7 @@ _TYPES: Final = (
 
 
 def verb_of(kind: type) -> str:
-    """Return the `tipo` value of a request class: CreateGroup becomes CREATE_GROUP."""
+    """Return the wire name (field `tipo`) of a request class: CreateGroup becomes CREATE_GROUP."""
     return re.sub("(?<=[a-z])(?=[A-Z])", "_", kind.__name__).upper()
 
 
