@@ -1,1 +1,1 @@
-"""The NATS JetStream engine, which stores the replicated log in a stream."""
+"""Store the replicated log in a NATS JetStream stream, as an alternative to the built-in replication."""

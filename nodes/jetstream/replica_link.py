@@ -1,6 +1,6 @@
 """A server's connection to the JetStream stream that stores its log, and through NATS to the other servers.
 
-It replaces `nodes.replication.peer_links.PeerLinks` and implements the engine protocol described in
+It replaces `nodes.replication.peer_links.PeerLinks` and implements the external log protocol described in
 `es.external_log.replica`. The NATS client runs in a background thread.
 """
 
@@ -35,7 +35,7 @@ Answer = TypeVar("Answer")
 
 
 class JetStreamLink:
-    """Carry out an `ExternalLogReplica`'s network effects through NATS.
+    """Send a replica's batches and messages through NATS, and deliver incoming ones to it.
 
     `deliver(message, sender, now)` is called in the server's event loop for each incoming message. The loop ends with
     ConfigError if NATS denies this server access to the stream, or if the stream's settings could lose events.
@@ -84,11 +84,11 @@ class JetStreamLink:
         self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.frame)
 
     def emit(self, effect: EmitBeacon) -> None:
-        """Send a beacon to the other servers."""
+        """Send this server's heartbeat (`Beacon`) to the other servers."""
         self._send_soon(TO_ALL, effect.beacon)
 
     def tell(self, effect: SendMessage) -> None:
-        """Queue a fetch from the stream, or send any other message to one or all of the other servers."""
+        """Send a message to one or all of the other servers. A `Fetch` is instead queued as a read from the stream."""
         if isinstance(effect.message, Fetch):
             self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.message)
         elif effect.node != WITNESS:
@@ -162,7 +162,7 @@ class JetStreamLink:
             await self._stream.nats.publish(subject, data)
 
     async def _on_reconnected(self) -> None:
-        """Recheck the stream position at the next fetch: the stream may have been restored from an older copy."""
+        """Make the next fetch check the stream against the local log; it may have been restored from a backup."""
         self._is_place_verified, self._trouble = False, None
 
     async def _on_error(self, error: Exception) -> None:
