@@ -1,1 +1,1 @@
-"""Key management: principals, key files, the allow-list, and the keys that sign checkpoints."""
+"""Key management: identities (principals), key files, the allow-list, and the keys that sign checkpoints."""

@@ -39,7 +39,7 @@ class _AllowListEntry(NamedTuple):
 
 
 class AllowList:
-    """The keys that may connect, as of the last `refresh` (A18). `directory` is the `keys` setting.
+    """The keys that may connect, as of the last `refresh` (requirement A18). `directory` is the `keys` setting.
 
     - A file is ignored if it is unreadable, has the wrong name, or is writable by other users.
     - A key is ignored if two files assign it to different principals.
@@ -114,7 +114,7 @@ class AllowList:
         return sorted((entry.name, _stamp(entry)) for entry in found if not entry.name.startswith("."))
 
     def _entry(self, name: str, stamp: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
-        """Return the entry for a file, rereading it only if it changed or was invalid before."""
+        """Return an allow-list file's keys or error, rereading it only if it changed or was invalid before."""
         before = self._entries.get(name)
         if before is not None and before.stamp == stamp and isinstance(before.found, PublicKeys):
             return before

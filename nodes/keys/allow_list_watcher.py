@@ -58,7 +58,7 @@ class AllowListWatcher:
         self._next_check_s = now_s + (WHOLE_CHECK_S if is_unchanged else AGAIN_S)
 
     def _log_problems(self) -> None:
-        """Log each problem once, when it first appears."""
+        """Log each problem with the allow-list's files once, when it first appears."""
         for problem in self.allow_list.problems:
             if problem not in self._problems:
                 logger().warning("problem in the allow-list", why=problem)

@@ -38,7 +38,10 @@ def owners_of(directory: Path) -> Collection[int]:
 def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int]) -> None:
     """Raise KeysUntrusted if a user other than `owners` can modify the file or directory."""
     if status.st_uid not in owners:
-        raise KeysUntrusted(f"{path} belongs to another user (id {status.st_uid}), who could allow any key")
+        raise KeysUntrusted(
+            f"{path} belongs to another user (id {status.st_uid}), who could let any key connect; "
+            "check the allow-list for unknown keys, then change the owner"
+        )
     if status.st_mode & _OTHERS_WRITE:
         raise KeysUntrusted(
             f"{path} is writable by other users; check the allow-list for unknown keys, then run chmod go-w {path}"

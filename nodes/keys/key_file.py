@@ -164,7 +164,7 @@ def make_directory(path: Path, mode: int) -> None:
 
 
 def make_mark(path: Path) -> None:
-    """Create an empty marker file. Raises OSError."""
+    """Create an empty file whose existence records a fact, such as a revocation. Raises OSError."""
     make_directory(path.parent, 0o755)
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o644)
     try:

@@ -32,7 +32,7 @@ class Principal(NamedTuple):
 
 
 class PrincipalKind(NamedTuple):
-    """A kind of principal: a validator for its names, and its syntax as shown in error messages."""
+    """A category of identity, such as `server` or `operator`: a validator for its names, and its syntax for errors."""
 
     is_name: Callable[[str], bool]
     form: str
@@ -71,7 +71,7 @@ def server(name: str) -> Principal:
 
 
 def principal(text: str, kinds: Kinds | None = None) -> Principal:
-    """Parse a principal of one of the given kinds. Raises ValueError.
+    """Parse an identity such as `server:a`, whose prefix must be one of `kinds`. Raises ValueError.
 
     If `kinds` is None, accept any kind that an application could define, as key files require.
     """
@@ -87,7 +87,7 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
 
 
 def _is_any_name(name: str) -> bool:
-    """Return whether the name is valid for an application-defined kind.
+    """Return whether this is a valid name (the part after the colon) for a principal that an application defines.
 
     Names can be hierarchical: `3/17` is a member of `3`, and `3/*` means all its members.
     """

@@ -119,7 +119,7 @@ def file_name(principal: Principal) -> str:
 
 
 def owner_of(name: str, kinds: Kinds) -> Principal | None:
-    """Return the principal of one of `kinds` that has this file name prefix, or None."""
+    """Return the principal whose key files have this name prefix, or None if it is not of one of `kinds`."""
     kind, _, rest = name.partition("-")
     parts = "/".join("*" if part == "all" else part for part in rest.split("-"))
     for candidate in (rest, parts):
@@ -192,7 +192,7 @@ def _public_in(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKey
 
 
 def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
-    """Raise KeysError unless the file has exactly the fields `principal`, `created` and `keys`.
+    """Raise KeysError unless a key file has exactly the fields `principal`, `created` and those listed in `keys`.
 
     The last of `keys` is expected only for servers.
     """
@@ -262,7 +262,10 @@ def has_revoked(directory: Path, principal: Principal) -> bool:
 
 
 def allowed_files(directory: Path) -> tuple[tuple[str, str], ...]:
-    """Return (NAME, fingerprint) for each correctly named allow-list file, valid or not. Raises OSError."""
+    """Return (principal's file name prefix, fingerprint) for each correctly named allow-list file, valid or not.
+
+    Raises OSError.
+    """
     try:
         names = sorted(os.listdir(allowed_directory(directory)))
     except FileNotFoundError:

@@ -260,7 +260,10 @@ def _store(path: Path, keys: SecretKeys) -> None:
 
 @lru_cache(maxsize=256)
 def _staged(path: Path) -> Path:
-    """Return the path for staged keys. It cannot collide, because no principal's name starts with a dot."""
+    """Return the path where replacement keys wait until they are allowed.
+
+    It cannot collide with a key file, because no principal's name starts with a dot.
+    """
     return path.with_name(f".{path.name}.next")
 
 
@@ -270,7 +273,7 @@ class _StagedKeys(NamedTuple):
 
 
 def _allowed_staged(directory: Path, path: Path) -> _StagedKeys | None:
-    """Return the staged replacement for a secret key file if its public key is allowed, otherwise None."""
+    """Return the pending replacement for a secret key file if its public key is allowed, otherwise None."""
     with suppress(FileNotFoundError, KeysError):
         status, data = read(_staged(path))
         keys = _secret_fields(path, data)
