@@ -10,7 +10,8 @@
 An application can add JSON documents, which are served with an ETag.
 
 Requests are handled in threads, so scrapes and the event loop never wait for each other. Methods other than GET and
-HEAD get 405. There is no authentication, so the number of connections and a request's size and time are limited (A20).
+HEAD get 405. There is no authentication, so the number of connections and a request's size and time are limited
+(requirement A20).
 """
 
 from __future__ import annotations

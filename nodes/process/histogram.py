@@ -10,7 +10,7 @@ LEG_BOUNDS_US: Final = (
     500, 1_000, 2_000, 3_000, 5_000, 7_500, 10_000, 15_000, 25_000, 50_000, 100_000,
     250_000, 500_000, 750_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000,
 )  # fmt: skip
-"""Buckets for one leg of a transaction: normally milliseconds, about a second in a failover, at most `answer_ms`."""
+"""Buckets for one stage of a transaction: normally milliseconds, about a second in a failover, at most `answer_ms`."""
 
 DISK_BOUNDS_US: Final = (
     100, 200, 300, 400, 500, 750, 1_000, 1_500, 2_000, 3_000, 5_000, 7_500, 10_000,

@@ -98,7 +98,7 @@ _log_node: ContextVar[str | None] = ContextVar("log_node", default=None)
 
 
 def set_log_node(node: str) -> None:
-    """Set the `node` field of this thread's subsequent log lines, in a process that hosts several faculties."""
+    """Set the `node` field of this thread's subsequent log lines, when one process hosts several faculties."""
     _log_node.set(node)
 
 

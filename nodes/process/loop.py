@@ -51,7 +51,7 @@ _NEVER: Final = 1 << 30
 
 
 def read_clock() -> ClockReading:
-    """Return the current boot time and wall-clock time. The pure cores get all their times from here."""
+    """Return the time since boot and the wall-clock time. The I/O-free logic gets all its times from here."""
     return ClockReading(time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000, time.time_ns() // 1_000)
 
 
@@ -59,7 +59,7 @@ class LoopParticipant(Protocol):
     """The object that an event loop calls at the end of each iteration."""
 
     def deadline(self) -> float | None:
-        """Return the latest boot time in µs by which `on_turn` must be called, or None if there is none."""
+        """Return the time, in µs since boot, by which `on_turn` must be called, or None if there is none."""
         ...
 
     def on_turn(self, now: ClockReading) -> None:

@@ -15,7 +15,10 @@ from nodes.process.loop import Loop, LoopParticipant, Socket
 
 
 class SharedLoopView:
-    """One participant's view of a shared loop (nodes.process.loop.PollRegistry). It tags log lines with `name`."""
+    """The `PollRegistry` through which one component registers its sockets with a shared event loop.
+
+    It tags the component's log lines with `name`.
+    """
 
     def __init__(self, loop: Loop, name: str) -> None:
         self.clock = loop.clock
@@ -45,7 +48,7 @@ class SharedLoopView:
 
 
 class SharedLoopParticipant:
-    """Combine several participants into one, running each only when it has work."""
+    """Combine several components into one `LoopParticipant`, which runs each only when it has work."""
 
     def __init__(self, participants: Sequence[tuple[SharedLoopView, LoopParticipant]]) -> None:
         self._participants = participants

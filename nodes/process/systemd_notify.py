@@ -10,7 +10,7 @@ from es.replication.clock_reading import ClockReading
 
 SOCKET = os.environ.pop("NOTIFY_SOCKET", "")
 WATCHDOG_US = int(os.environ.pop("WATCHDOG_USEC", "0"))
-"""Removed from the environment so that children do not inherit them; systemd listens only to the main process."""
+"""Settings from systemd, removed from the environment because only the main process may notify it."""
 
 
 def notify(**fields: object) -> None:
