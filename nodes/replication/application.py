@@ -26,9 +26,7 @@ from nodes.transport.sockets import Context
 
 
 class FrontendContext(NamedTuple):
-    """The server's resources for an `ApplicationFrontend`: the replica to submit requests to, the event loop and the
-    ZeroMQ context.
-    """
+    """The server resources that an `ApplicationFrontend` uses: the replica, the event loop and the ZeroMQ context."""
 
     replica: Replica
     loop: Loop
@@ -49,25 +47,28 @@ class ApplicationFrontend:
     """Collectors to export on `/metrics` in addition to the server's own."""
 
     def on_ready(self, now: ClockReading) -> None:
-        """Handle incoming client messages, which `door.messages()` returns."""
+        """Handle incoming client messages. Read them from the listening socket with `door.messages()`."""
         raise NotImplementedError
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
-        """Send answers to their clients. The events that they depend on have committed."""
+        """Send the state machine's answers to their clients. The events that they depend on have committed."""
         raise NotImplementedError
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
         """Handle newly committed batches, whichever server received the requests."""
 
     def deadline(self) -> int | None:
-        """Return the latest boot time (µs) at which `on_turn` must be called, or None if there is no deadline."""
+        """Return the time, in µs since boot, at which `on_turn` must be called, or None if there is no deadline."""
         return None
 
     def admit(self, now: ClockReading) -> object:
-        """Submit queued requests. Called at the end of each loop iteration, before its batch is sealed."""
+        """Submit queued requests to the replica.
+
+        Called at the end of each loop iteration, before its events are batched.
+        """
 
     def on_turn(self, now: ClockReading) -> None:
-        """Send buffered replies. Called at the end of each loop iteration, after the batch is flushed."""
+        """Send buffered replies. Called at the end of each loop iteration, after its batch of events is sent out."""
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
         """Return additional JSON documents for the server's HTTP port, as functions keyed by path.
@@ -85,7 +86,7 @@ class ApplicationFrontend:
         return {}
 
     def close(self) -> None:
-        """Release all resources at shutdown. The server closes `door` itself."""
+        """Release all resources at shutdown. The server itself closes the listening socket (`door`)."""
 
 
 class Application(NamedTuple):

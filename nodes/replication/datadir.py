@@ -1,7 +1,7 @@
-"""Create, check and rebuild a cluster's data directories: the servers' logs and the witness's register.
+"""Create, check and rebuild a cluster's data directories: the servers' logs and the witness's membership record.
 
-The register names the primary and the servers in sync. An incarnation is a random id that identifies one data directory
-of a server.
+That record, the register, names the primary and the servers in sync. An incarnation is a random id that identifies one
+data directory of a server.
 """
 
 from __future__ import annotations
@@ -27,32 +27,36 @@ from nodes.replication import witness_state_file
 
 REGISTER_FILE = "register"
 KNOWN = "known"
-"""The witness's subdirectory for register records saved from servers on other machines, used to rebuild it."""
+"""The witness's subdirectory for membership records saved from servers on other machines, used to rebuild its own."""
 FIRST_EPOCH = 1
 
 
 class RegisterMissing(EsError):
-    """The witness has no register although the servers have a history, so it is unknown which server may lead."""
+    """The witness's membership record (register) is missing but the servers have data, so the primary is unknown."""
 
     code = "REGISTER_MISSING"
 
 
 class RegistersDiffer(EsError):
-    """Two servers store different registers for one epoch: a witness restored from an old copy granted it twice."""
+    """Two servers store different membership records (registers) for one epoch.
+
+    This means that a witness restored from an old copy granted the epoch twice.
+    """
 
     code = "REGISTERS_DIFFER"
 
 
 def register_path(witness_data: Path) -> Path:
-    """Return the path of the register in a witness's data directory."""
+    """Return the path of the membership record (register) in a witness's data directory."""
     return witness_data / REGISTER_FILE
 
 
 def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
     """Create the missing data directories of a cluster. A second call changes nothing.
 
-    A missing log is created with a new incarnation, because a wiped disk is a different member. The register (epoch 1,
-    the preferred server as primary, all servers in sync) is created only while every log is empty.
+    A missing log is created with a new incarnation (a random id), because a wiped disk is a different member. The
+    witness's membership record, or register (epoch 1, the preferred server as primary, all servers in sync), is created
+    only while every log is empty.
 
     A damaged log is left for its server to report. With `leaves_unusable`, and if a register exists, so is a log that
     belongs to another server or cannot be opened or created.
@@ -87,7 +91,7 @@ def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
 
 
 def restore_register(config: ClusterConfig, server: ServerConfig) -> None:
-    """Create the witness's register after one server's log has been restored from a backup.
+    """Create the witness's membership record (register) after one server's log has been restored from a backup.
 
     The register names only this server, in a later epoch than the log's. Raises errors of the log and the file system.
     """
@@ -119,12 +123,13 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
         )
     if config.engine is None and is_engines(log):
         log.close()
-        raise ConfigError("engine", f"is missing, but an engine holds the log of {server.data}")
+        why = f"is missing, but {server.data} is a copy of a log kept in NATS JetStream; restore the [engine] section"
+        raise ConfigError("engine", why)
     return log
 
 
 def is_engines(log: LmdbLog) -> bool:
-    """Return whether this log is a server's copy of a log stored in an external engine, such as JetStream."""
+    """Return whether this log is a local copy of one kept in an external system, such as NATS JetStream."""
     register = log.record(REGISTER)
     return register is not None and ENGINE in unpack_register(register).in_sync
 
@@ -140,8 +145,8 @@ def with_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
 def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
     """Move a server's damaged log aside, create an empty one for a peer to fill, and return the old log's new path.
 
-    If the log is intact, change nothing and return None. The new log is a new incarnation, so it cannot lead until it
-    is in sync; events that only the damaged log held are therefore never dropped silently.
+    If the log is intact, change nothing and return None. The new log gets a new id (incarnation), so the server cannot
+    lead until it is in sync; events that only the damaged log held are therefore never dropped silently.
 
     Raises LogInUse if the server is running, LogMissing if there is no log, or OSError.
     """
@@ -162,8 +167,8 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
 class RegisterRebuildResult(NamedTuple):
     """The result of `rebuild_witness`.
 
-    `is_anew` is true if a new register was written. `absent` names the servers that have no directory on this machine,
-    whose registers could not be consulted.
+    `is_anew` is true if a new membership record (register) was written. `absent` names the servers that have no
+    directory on this machine, whose registers could not be consulted.
     """
 
     is_anew: bool
@@ -171,9 +176,9 @@ class RegisterRebuildResult(NamedTuple):
 
 
 def save_known(server: ServerConfig, witness_data: Path) -> None:
-    """Copy a stopped server's register records into `witness_data`, for `rebuild_witness` on another machine.
+    """Export a stopped server's membership records (registers), so that another machine can run `rebuild_witness`.
 
-    Raises LogInUse, LogMissing, LogDamaged, LogWriteFailed or OSError.
+    They are written to `witness_data`. Raises LogInUse, LogMissing, LogDamaged, LogWriteFailed or OSError.
     """
     place = witness_data / KNOWN / server.name
     log = LmdbLog.open(server.data)
@@ -189,12 +194,14 @@ def save_known(server: ServerConfig, witness_data: Path) -> None:
 
 
 def known_servers(witness_data: Path) -> list[str]:
-    """Return the names of the servers whose records `save_known` has saved."""
+    """Return the names of the servers whose membership records `save_known` has saved."""
     return sorted(path.name for path in (witness_data / KNOWN).iterdir())
 
 
 def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
-    """Rebuild the witness's register from the servers' copies if it is missing, damaged or older than theirs (R10).
+    """Rebuild the witness's membership record (register) from the servers' copies.
+
+    This is needed if it is missing, damaged or older than theirs (replication rule R10).
 
     An existing register is moved aside, or left unchanged if it is the newest one available. Every server that may have
     changed the newest register must be stopped, and either its unmodified data directory or its output of `save_known`
@@ -218,7 +225,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             return RegisterRebuildResult(False, absent)
         if newest is None:
             raise RegisterMissing(
-                "cannot determine the last primary: no server on this machine has a copy of the register"
+                "cannot determine the last primary: no server on this machine has the witness's membership record"
             )
         for member in may_have_changed(here.values()) - here.keys():
             raise RegisterMissing(
@@ -237,12 +244,12 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
 
 
 def _delete_known(config: ClusterConfig) -> None:
-    """Delete the records saved by `save_known`, so that a later rebuild cannot use outdated ones."""
+    """Delete the membership records saved by `save_known`, so that a later rebuild cannot use outdated ones."""
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
 
 
 def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
-    """Yield the server's member identity and register records, or nothing if they are not on this machine."""
+    """Yield the server's identity and its copies of the membership record, if they are on this machine."""
     saved = config.witness.data / KNOWN / server.name
     try:
         log = LmdbLog.open(saved if saved.exists() else server.data)
@@ -257,7 +264,7 @@ def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Mem
 
 
 def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
-    """Return the witness's register, or None if there is none. Raises LogDamaged or WrongCluster."""
+    """Return the witness's membership record, or None if there is none. Raises LogDamaged or WrongCluster."""
     record = witness_state_file.load(path)
     if record is None:
         return None
@@ -274,8 +281,7 @@ def _seeded(known: Collection[Register]) -> Register:
 
 
 def _empty_log_of(config: ClusterConfig, server: ServerConfig) -> Member | None:
-    """Create the server's log if it is missing. Return its member identity, or None if it has a history or is damaged.
-    """
+    """Create the server's log if it is missing. Return its identity, or None if it has events or is damaged."""
     try:
         log = LmdbLog.open(server.data, readonly=True)
     except LogMissing:

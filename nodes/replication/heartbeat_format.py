@@ -44,7 +44,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 @lru_cache(maxsize=1)
 def encode_node_beat(beat: ServerHeartbeat) -> bytes:
-    """Encode a `NODE` heartbeat. The result is cached, because most heartbeats equal the previous one."""
+    """Encode the `NODE` heartbeat, from which clients find the primary. Cached, because heartbeats rarely change."""
     fields = beat._asdict()
     if beat.waits_for is None:
         del fields["waits_for"]
@@ -52,7 +52,7 @@ def encode_node_beat(beat: ServerHeartbeat) -> bytes:
 
 
 def encode_alive_beat(beat: ServerHeartbeat, *, is_central: bool) -> bytes:
-    """Encode the active server's heartbeat for older subscribers.
+    """Encode the legacy `HB_ALIVE` heartbeat, which the active server sends for older subscribers.
 
     `is_central` is true for the node configured as the central server, regardless of its current role.
     """

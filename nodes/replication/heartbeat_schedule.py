@@ -36,7 +36,7 @@ class HeartbeatSchedule:
         self._passive_us = interval_us if passive_us is None else passive_us
         self._is_central = is_central
         self.next_us = 0
-        """Boot time at which the next heartbeat is due."""
+        """When the next heartbeat is due, in µs since boot."""
         self._next_alive_us = 0
 
     def hasten(self) -> None:

@@ -1,4 +1,4 @@
-"""Write the log in a background thread, so that the event loop never waits for the disk (R9).
+"""Write the log in a background thread, so that the event loop never waits for the disk (replication rule R9).
 
 Writes are performed in order, and queued writes are merged into one transaction with one flush. A file descriptor
 notifies the loop of completed writes. After a failed write the process must exit, because the state of the storage
@@ -24,7 +24,7 @@ QUEUE_MAX = 512
 
 
 def merged(writes: Sequence[LogWrite]) -> LogWrite:
-    """Merge several writes into an equivalent single one. Only the first may truncate."""
+    """Merge several log writes into an equivalent single one. Only the first may truncate the log."""
     assert all(write.truncate_after is None for write in writes[1:])
     records = {name: value for write in writes for name, value in write.records}
     commits = [write.commit_seq for write in writes if write.commit_seq is not None]
@@ -98,7 +98,7 @@ class LogWriter:
                 return
 
     def _take(self) -> list[PersistWrite]:
-        """Dequeue the writes that can be merged. A truncation starts a new group, since it needs earlier writes."""
+        """Dequeue the writes that can be merged. Stop before a truncation, which needs the earlier ones on disk."""
         group = [self._queue.popleft()]
         while self._queue and self._queue[0].write.truncate_after is None:
             group.append(self._queue.popleft())
@@ -113,7 +113,7 @@ class LogWriter:
         self._observe_seconds(time.perf_counter() - began)
 
     def _export_suffix(self, seq: int) -> None:
-        """Save the batches after `seq` to a quarantine file for inspection before they are truncated (R8).
+        """Save the batches after event `seq` to a file for inspection before they are truncated (replication rule R8).
 
         Each batch is prefixed with its length.
         """

@@ -27,17 +27,18 @@ from nodes.replication.recent_failovers import RecentFailovers
 ROLES: Final = ("primary", "backup")
 FAILOVER_KINDS: Final = ("failover", "switchover")
 PHASES: Final = ("detect", "promote", "first_reply")
-"""The phases of a failover (A19).
+"""The phases of a failover (requirement A19).
 
-`detect` lasts from the last beacon until the witness agrees that the primary is silent, and `promote` from then until
-this server serves. `first_reply` is the time that the first answer then takes, without idle time before the request.
+`detect` lasts from the old primary's last heartbeat until the witness agrees that the primary is silent, and `promote`
+from then until this server serves. `first_reply` is the time that the first answer then takes, without idle time before
+the request.
 """
 
 _STABLE_ROLES: Final = (Role.LEADING, Role.FOLLOWING)
 
 
 def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
-    """Build `rsm_ignored_total`, which every kind of process exports."""
+    """Build the metric `rsm_ignored_total` (dropped messages by reason), which every process exports."""
     family = CounterMetricFamily("rsm_ignored", "Messages and requests refused or dropped, by reason.", labels=["why"])
     for why, count in counts:
         family.add_metric([why], count)
@@ -76,7 +77,7 @@ class ReplicaMetrics(Collector):
         self._fsync.observe(int(seconds * 1e6))
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
-        """Record that answers are being sent, for a committed batch or for reads."""
+        """Update the metrics when replies are sent to clients, for a committed batch or for reads."""
         if effect.batch is not None:
             self._commit.observe(now.boot_us - effect.sealed_us)
             self._batch.observe(len(effect.batch.entries))
@@ -100,7 +101,7 @@ class ReplicaMetrics(Collector):
             self._serving_since_us = now.boot_us
 
     def on_turn(self, now: ClockReading) -> None:
-        """Expire old failovers, and note when the replay at startup has reached the commit point."""
+        """Stop exporting old failovers, and note when the replay at startup has applied all committed events."""
         self.recent_failovers.expire(now)
         if self._replayed_us is None and not self._replica.node.lagging:
             self._replayed_us = now.boot_us - self._replica.started_us

@@ -1,8 +1,8 @@
 """A server's ZeroMQ connections to the other servers and to the witness.
 
-For each peer, a server has a SUB socket for batches, a SUB socket for beacons and a DEALER to the repair port. It binds
-the matching two PUB sockets and a ROUTER. A message that cannot be sent immediately is dropped; the protocol recovers
-from the loss.
+For each peer, a server has a SUB socket for batches, a SUB socket for heartbeats (beacons) and a DEALER to the repair
+port. It binds the matching two PUB sockets and a ROUTER. A message that cannot be sent immediately is dropped; the
+protocol recovers from the loss.
 """
 
 from __future__ import annotations
@@ -102,7 +102,10 @@ class PeerLinks:
         return door
 
     def _watch(self, source: Socket, door: str, peer: Principal) -> Socket:
-        """Register an outgoing connection to port `door` of `peer` for reading and for reconnection."""
+        """Poll an outgoing socket for messages and keep it connected.
+
+        `door` names the listener of `peer` that it uses.
+        """
         self._loop.register(source, partial(self._on_ready, source, door, peer))
         self._calls.keep(source)
         self._sources.append(source)
@@ -113,11 +116,11 @@ class PeerLinks:
         self.ignored["called again"] += self._calls.tick(now)
 
     def publish(self, effect: PublishFrame) -> None:
-        """Send a batch to all subscribers."""
+        """Publish a batch of events to the other servers."""
         self._send(self._batches.socket, pack(effect.frame))
 
     def emit(self, effect: EmitBeacon) -> None:
-        """Send a beacon to all subscribers."""
+        """Publish this server's heartbeat (`Beacon`) to the other servers."""
         self._send(self._beacons.socket, pack(effect.beacon))
 
     def tell(self, effect: SendMessage) -> None:

@@ -20,7 +20,7 @@ from es.replication.replica import Replica
 
 FAILOVERS_MAX: Final = 32
 EXPORTED_FOR_US: Final = 24 * 3_600 * 1_000_000
-"""Long enough to outlast an outage of Prometheus, short enough to keep queries over weeks cheap."""
+"""How long a failover is exported: long enough to outlast a Prometheus outage, short enough for cheap queries."""
 
 
 class _Failover(NamedTuple):

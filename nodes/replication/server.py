@@ -70,7 +70,7 @@ DOORS: Final = (
 
 
 class Server:
-    """Connect a replica to the network, the disk and the application. A `LoopParticipant` of the event loop."""
+    """Connect a replica to the network, the disk and the application. It runs in the event loop."""
 
     def __init__(
         self,
@@ -129,12 +129,12 @@ class Server:
     # -- the loop
 
     def deadline(self) -> int:
-        """Return the latest boot time (µs) at which `on_turn` must be called."""
+        """Return the time, in µs since boot, at which `on_turn` must be called."""
         due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self.front.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
     def on_turn(self, now: ClockReading) -> None:
-        """Admit queued requests, seal them into one batch, run timers and send replies."""
+        """Submit queued requests, write their events as one batch, run timers and send replies."""
         self.front.admit(now)
         if effects := self.replica.flush(now):
             self._carry_out(effects, now)
@@ -230,9 +230,9 @@ class Server:
         self._links.close()
 
     def close(self) -> None:
-        """Sign the last event, finish pending writes and release all resources.
+        """Sign a final checkpoint of the log, finish pending writes and release all resources.
 
-        After a clean shutdown, also store the commit point.
+        After a clean shutdown, also store the number of the last committed event.
         """
         now = read_clock()
         if self._loop.ended_well:

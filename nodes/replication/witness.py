@@ -42,9 +42,7 @@ MISSING: Final = (
 
 
 class WitnessProcess(Collector):
-    """Connect the witness protocol to its socket and register file. Also a loop `LoopParticipant` and a metrics
-    collector.
-    """
+    """Connect the witness protocol to its socket and state file, run it in the event loop, and export its metrics."""
 
     def __init__(
         self, config: ClusterConfig, loop: Loop, context: sockets.Context, authenticator: Authenticator

@@ -1,4 +1,4 @@
-"""Store the witness's register, which names the primary and the servers in sync.
+"""Store the witness's membership record (register), which names the primary and the servers in sync.
 
 The file starts with a SHA-256 checksum and is replaced atomically.
 """
@@ -18,7 +18,7 @@ RECORD_BYTES_MAX = 64 << 10
 
 
 def load(path: Path) -> bytes | None:
-    """Return the stored record, or None if there is no file. Raises LogDamaged if the checksum is wrong."""
+    """Return the stored membership record, or None if there is no file. Raises LogDamaged if the checksum is wrong."""
     try:
         with path.open("rb") as file:
             stored = file.read(RECORD_BYTES_MAX + 1)
@@ -31,7 +31,7 @@ def load(path: Path) -> bytes | None:
 
 
 def create(path: Path, record: bytes) -> None:
-    """Write the first record. Raises LogError if the file already exists."""
+    """Write the witness's first membership record. Raises LogError if the file already exists."""
     if path.exists():
         raise LogError(f"{path} already exists")
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -39,7 +39,7 @@ def create(path: Path, record: bytes) -> None:
 
 
 def save(path: Path, record: bytes) -> None:
-    """Replace the record durably. Raises LogWriteFailed, in which case the previous record remains valid."""
+    """Replace the membership record durably. Raises LogWriteFailed, leaving the previous one valid."""
     temporary = path.with_suffix(".new")
     try:
         descriptor = open_file(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)

@@ -1,4 +1,4 @@
-"""Hash a server's live state in a forked child, so that the event loop pauses only for the fork (R9).
+"""Hash a server's live state in a forked child, so that the event loop pauses only for the fork (replication rule R9).
 
 The child has a copy-on-write image of the state and none of the server's other threads. Those threads may have held
 locks during the fork, so the child never logs, uses ZeroMQ or LMDB, or runs finalizers.
@@ -57,7 +57,8 @@ class DigestProcess:
                 return result[:HASH_BYTES]
             if code == _RAISED:
                 raise DigestFailed(result[:].rstrip(b"\0").decode(errors="replace"))
-        raise DigestFailed(f"the process was killed by signal {-code}" if code < 0 else f"exit status {code}")
+        how = f"was killed by signal {-code}" if code < 0 else f"exited with status {code}"
+        raise DigestFailed(f"the process {how}")
 
     def kill(self) -> None:
         """Kill the child without waiting for it. Call `poll` or `close` later to reap it."""

@@ -24,8 +24,10 @@ RESEND_US: Final = 5_000_000
 """The latest digest is sent again at this interval, because messages get lost and peers restart."""
 
 RESTART_US: Final = 600_000_000
-"""A child that is still running at a multiple of this log time is replaced. That ends a child that hangs, and makes
-slow servers, which skip different points, hash the same one again."""
+"""A hashing process that is still running at a multiple of this log time is replaced.
+
+That ends one that hangs, and makes slow servers, which skip different log positions, hash the same one again.
+"""
 
 MISMATCH: Final = "state mismatch: servers computed different states from the same log"
 MISMATCH_RESOLVED: Final = "state mismatch resolved"
@@ -67,7 +69,7 @@ class DigestManager:
                 node.on_digest_point = self._start
 
     def on_turn(self, now: ClockReading) -> list[SendMessage]:
-        """Collect a finished digest, publish it once its batch has committed, and return the messages to send."""
+        """Collect a finished state hash, publish it once its events have committed, and return messages to send."""
         self._reap()
         digest = self._uncommitted
         if digest is not None and digest.seq <= self._node.commit_seq:
@@ -81,7 +83,7 @@ class DigestManager:
         return [SendMessage(peer, self._latest) for peer in self._peers]
 
     def on_message(self, digest: StateDigest) -> None:
-        """Compare a peer's digest with this server's, now or when that is ready."""
+        """Compare a peer's state hash with this server's, now or as soon as this server has computed its own."""
         if digest.cluster_id != self._node.cluster_id:
             self.ignored["another cluster"] += 1
         elif digest.node not in self._peers:
@@ -140,7 +142,7 @@ class DigestManager:
     # -- reporting
 
     def _log_failure(self, seq: int, why: str) -> None:
-        """Log a failure once, even if it recurs at every digest point."""
+        """Log a failure to hash the state, unless the previous failure had the same reason."""
         if why != self._logged_failure:
             self._logged_failure = why
             logger().warning(NO_DIGEST, seq=seq, why=why)

@@ -3,9 +3,10 @@
     checkpoints       the server's own history, append-only: the first of each epoch and one per SPACING_EVENTS events
     heads/NODE        the newest checkpoint of each incarnation of NODE, which is this server or a peer
 
-Each file is a sequence of records: a 2-byte big-endian length, then an encoded checkpoint (es.log.signed_checkpoint).
-The files are flushed only at shutdown, so after a power failure they may be outdated or end in a partial record. That
-is no evidence of tampering; only the copies on other nodes provide such evidence.
+An incarnation is the random id of a data directory. Each file is a sequence of records: a 2-byte big-endian length,
+then an encoded checkpoint (es.log.signed_checkpoint). The files are flushed only at shutdown, so after a power failure
+they may be outdated or end in a partial record. That is no evidence of tampering; only the copies on other nodes
+provide such evidence.
 """
 
 from __future__ import annotations
@@ -118,7 +119,7 @@ def replace(path: Path, signed: Iterable[SignedCheckpoint], *, durable: bool) ->
 
 
 def cut(path: Path, length: int) -> None:
-    """Truncate a history file to its valid part. Records appended after invalid data would never be read."""
+    """Truncate a checkpoint file to its valid part. Records appended after invalid data would never be read."""
     os.truncate(path, length)
 
 

@@ -103,7 +103,7 @@ class CheckpointIssuer:
         return [] if newer is None else [SendMessage(newer.checkpoint.node, _message(newer))]
 
     def last(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
-        """Sign the last committed event immediately. Call this at shutdown."""
+        """Sign a checkpoint of the last committed event now, and return the messages to send. Call this at shutdown."""
         return self._sign(now.boot_us, durable_seq, last=True)
 
     def close(self) -> None:
@@ -152,7 +152,10 @@ class CheckpointIssuer:
     # -- checkpoints from earlier runs
 
     def _load_own(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
-        """Return the last checkpoint in this server's history, and its newest checkpoint overall."""
+        """Load this server's checkpoints from disk: the last one in its history file, and the newest overall.
+
+        Raises LogContradicted if the log does not match them.
+        """
         lasting = self._last_own(self._history())
         newest = max((self._last_own(self._heads()), lasting), key=lambda one: _head(one).seq)
         for one in (lasting, newest):
@@ -184,7 +187,7 @@ class CheckpointIssuer:
         return () if records is None else records.signed
 
     def _last_own(self, signed: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
-        """Return the last checkpoint that this incarnation signed with a key that is still allowed."""
+        """Return the last checkpoint that was signed for this data directory with a key that is still allowed."""
         identity, keys = self._log.identity, self._keys.of(self._own)
         for one in reversed(signed):
             checkpoint = one.checkpoint

@@ -22,8 +22,7 @@ from nodes.process.logs import logger
 from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
 
 INCARNATIONS_MAX: Final = 4
-"""The maximum number of checkpoints per node, one per incarnation. Beyond it, the one with the lowest seq is dropped.
-"""
+"""Maximum checkpoints per node, one per data directory it has had. Beyond it, the lowest-numbered is dropped."""
 
 CHECKS_MAX: Final = 50
 """The maximum number of checkpoints checked per CHECKS_US, so that a flood costs only a few milliseconds per second.
@@ -43,7 +42,7 @@ IMPLAUSIBLE: Final = "checkpoint beyond what can be"
 WHYS: Final = (MALFORMED, ANOTHER_CLUSTER, STRANGER, UNSIGNED, FLOOD, TWO_HISTORIES, IMPLAUSIBLE)
 
 Kept = dict[str, SignedCheckpoint]
-"""Checkpoints of one node by incarnation."""
+"""Checkpoints of one node by data directory id (incarnation)."""
 
 
 class PeerCheckpointStore:
@@ -73,7 +72,7 @@ class PeerCheckpointStore:
         self._checks_from_us = 0
 
     def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
-        """Return the valid stored checkpoints of a node, one per incarnation."""
+        """Return a node's valid stored checkpoints: the newest for each data directory that it has had."""
         return tuple(self._valid(node).values()) if node in self._kept else ()
 
     def read(self, encoded: bytes, now_us: int) -> SignedCheckpoint | None:
@@ -98,7 +97,7 @@ class PeerCheckpointStore:
         return signed
 
     def take(self, signed: SignedCheckpoint) -> SignedCheckpoint | None:
-        """Store a checkpoint if its node signed it and it is newer than the stored one of that incarnation.
+        """Store a checkpoint if its node signed it and it is newer than the one stored for that data directory.
 
         If the stored checkpoint is newer, return it so that it can be sent back: the node may have been rolled back.
         """

@@ -17,7 +17,7 @@ INTERVAL_US: Final = 100_000
 
 
 class DueCheckpoint(NamedTuple):
-    """A log position to sign. If `lasting` is true, the checkpoint is also appended to the history."""
+    """A log head (event number and hash) to sign. If `lasting`, the checkpoint also goes into the history file."""
 
     head: LogHead
     lasting: bool
@@ -26,7 +26,8 @@ class DueCheckpoint(NamedTuple):
 class CheckpointSchedule:
     """Track which committed events still need a signature.
 
-    `signed` is the log's newest checkpoint and `kept` the last one in its history; each is EMPTY if there is none.
+    `signed` is the log's newest checkpoint and `kept` the last one in the server's history file; each is EMPTY if there
+    is none.
     """
 
     def __init__(self, signed: LogHead = EMPTY, kept: LogHead = EMPTY) -> None:
@@ -50,7 +51,7 @@ class CheckpointSchedule:
         self._uncovered_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
-        """Return the boot time (µs) of the next signature, or None until more events are committed or durable.
+        """Return when the next signature is due, in µs since boot, or None until more events are committed or durable.
 
         Only locally durable events are signed: a node that is not in sync may learn of a commit before its own disk has
         the batch.
@@ -61,7 +62,10 @@ class CheckpointSchedule:
         return max(at_us, self._signed_us + INTERVAL_US)
 
     def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
-        """Return the position to sign now, if any, and mark it as signed. With `last`, ignore the delays."""
+        """Return the log head to sign now, if any, and mark it as signed.
+
+        With `last` (at shutdown), do not wait until due.
+        """
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None

@@ -24,7 +24,7 @@ class WitnessCheckpoints:
     """
 
     def __init__(self, config: ClusterConfig, epoch: Callable[[], int]) -> None:
-        """`epoch` returns the register's epoch; checkpoints of a later epoch are rejected."""
+        """`epoch` returns the latest epoch that the witness has granted; checkpoints of a later one are rejected."""
         self._keys = SigningKeys(config.keys)
         self._writer = CheckpointWriter(config.witness.data)
         self._names = frozenset(server.name for server in config.servers)

@@ -1,4 +1,4 @@
-"""Write checkpoints in a background thread, so that a hanging disk cannot block the event loop (R9)."""
+"""Write checkpoints in a background thread, so that a hung disk cannot block the event loop (replication rule R9)."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class CheckpointWriter:
         self._thread.start()
 
     def append(self, signed: SignedCheckpoint) -> None:
-        """Queue a checkpoint for the server's own history."""
+        """Queue a checkpoint to be appended to the server's own history file."""
         with self._changed:
             if len(self._appended) == APPENDED_MAX:
                 self.failures += 1
@@ -41,7 +41,7 @@ class CheckpointWriter:
             self._changed.notify()
 
     def keep(self, node: str, signed: Iterable[SignedCheckpoint]) -> None:
-        """Queue a replacement of the newest checkpoints of a configured node."""
+        """Queue a write that replaces the stored newest checkpoints of one server."""
         with self._changed:
             self._heads[node] = tuple(signed)
             self._changed.notify()

@@ -15,7 +15,7 @@ DIRECTORY: Final = "snapshots"
 
 PIECE_BYTES: Final = 1 << 20
 PAUSE_S: Final = 1 / 8
-"""The pause after each piece. It limits writing to 8 MiB/s, so that the disk can still flush the log promptly."""
+"""The pause after each written chunk. It limits writing to 8 MiB/s, so that log flushes are not delayed."""
 
 
 class SnapshotFiles(NamedTuple):
@@ -38,7 +38,7 @@ class SnapshotFiles(NamedTuple):
         return decode(encoded, projection.layout, self.public_keys)
 
     def restore(self, projection: Projection, log: EventLog) -> None:
-        """Load an empty projection of `log` from its snapshot. Raises SnapshotUnusable."""
+        """Load the snapshot into an empty projection, checking that it belongs to `log`. Raises SnapshotUnusable."""
         snapshot = self.read(projection)
         if not snapshot.is_of(log):
             raise SnapshotUnusable("the snapshot belongs to another log")
@@ -47,8 +47,8 @@ class SnapshotFiles(NamedTuple):
     def write(self, projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> None:
         """Replace the snapshot of a projection that has applied committed batches of `log`.
 
-        `seed` and `fresh` are as in `es.log.snapshot.encode`. Raises OSError or SnapshotUnusable, and then leaves the
-        previous snapshot in place.
+        `seed` is the signing key. If `fresh`, an empty projection, is given, the snapshot is test-restored into it.
+        Raises OSError or SnapshotUnusable, and then leaves the previous snapshot in place.
         """
         path = self.path(projection)
         path.parent.mkdir(mode=0o700, exist_ok=True)

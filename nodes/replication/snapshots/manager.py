@@ -102,9 +102,10 @@ class SnapshotManager:
     # -- new snapshots
 
     def on_turn(self, now: ClockReading, commit_seq: int) -> None:
-        """Start writing snapshots after enough new events, or after a key change, as the old key may be revoked soon.
+        """Start writing snapshots after enough new events, or after the key that signs them has changed.
 
-        Raises LogDamaged if the background verification found damage before the snapshot.
+        The old key may be revoked soon. Raises LogDamaged if the background verification found damage before the
+        snapshot.
         """
         if self._damage is not None:
             raise self._damage

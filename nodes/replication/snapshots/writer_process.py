@@ -30,7 +30,7 @@ class SnapshotJob(NamedTuple):
 
 
 def write_snapshots(job: SnapshotJob) -> None:
-    """Write a snapshot of each projection at the log's commit point, starting from its previous snapshot.
+    """Write a snapshot of each projection as of the last committed event, starting from its previous snapshot.
 
     Raises EsError, OSError or SnapshotUnusable.
     """
