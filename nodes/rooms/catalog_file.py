@@ -1,4 +1,4 @@
-"""Load the configured room catalog that new terms start with (A1), and build the state machine from it."""
+"""Load the configured room catalog that new terms start with (requirement A1), and build the state machine from it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def rooms_of(config: ClusterConfig) -> RoomsMachine:
-    """Return an empty state machine with the configured catalog, hold time and terms. Raises ConfigError."""
+    """Return an empty state machine with the configured catalog, proposal timeout and terms. Raises ConfigError."""
     from projections.rooms.machine import RoomsMachine
 
     return RoomsMachine(

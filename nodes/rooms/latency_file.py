@@ -1,4 +1,4 @@
-"""Store raw latency samples (A19) in two rotating files in a process's data directory.
+"""Store raw latency samples (requirement A19) in two rotating files in a process's data directory.
 
     header   magic, and the wall-clock time (µs) at which record numbering started
     block    first record number, record count, payload size, payload CRC-32; then msgpack with one array per record

@@ -1,1 +1,1 @@
-"""Clients of a room allocation cluster: programs, operators, load generators and an authentication probe."""
+"""Clients of a room allocation cluster: academic programs, operators, load generators and an authentication probe."""

@@ -36,7 +36,10 @@ NOT_REACHED: Final = "NOT_REACHED"
 
 
 def not_reached(transaction_id: str, called: Sequence[str]) -> Res:
-    """Return a NOT_REACHED result. `called` describes each peer that was tried, with its address."""
+    """Return the result for a request that was not sent because no connection succeeded (code NOT_REACHED).
+
+    `called` describes each peer that was tried, with its address.
+    """
     sentence = (
         f"could not connect to {' or '.join(called)}; check that it is running and that its key matches; "
         "the request was not sent"

@@ -1,4 +1,4 @@
-"""Send many programs' requests concurrently from one event loop, recording results and latencies (A3, A19).
+"""Send many academic programs' requests concurrently, recording results and latencies (requirements A3, A19).
 
 Each program behaves as in nodes.rooms.clients.program_client: every attempt uses a new REQ connection and the same
 transaction id. A request without a definite result is retried, up to ASKS_MAX tries in total.
@@ -69,7 +69,7 @@ def run_crowd(
 
 
 class _ConcurrentRunner:
-    """Run the programs in a private event loop, which stops when all of them have finished."""
+    """Run all simulated program clients in a private event loop, which stops when they have finished."""
 
     def __init__(
         self,
@@ -112,7 +112,7 @@ class _ConcurrentRunner:
             self.loop.stop()
 
     def end(self, program: _ProgramCall, outcome: FinalReply) -> None:
-        """Record a program's final outcome."""
+        """Record the final outcome of one program's request."""
         self._in_flight.discard(program)
         self.outcomes.append(outcome)
         self._on_outcome(outcome)
@@ -125,7 +125,7 @@ class _ConcurrentRunner:
 
 
 class _ProgramCall:
-    """A program that sends a single request and retries it as necessary."""
+    """A client that sends one academic program's request and retries it as necessary."""
 
     def __init__(self, runner: _ConcurrentRunner, pending: RequestToSend) -> None:
         self._runner = runner

@@ -49,7 +49,7 @@ ServerAnswer: TypeAlias = RegistrarAnswer | Proposal
 
 
 class ServerReply(NamedTuple):
-    """A definite answer, obtained `elapsed_us` after the first attempt.
+    """A server's final answer to a request, obtained `elapsed_us` after the first attempt.
 
     UNAVAILABLE means that nothing was changed: no reachable server is the primary, the key was rejected (code
     NOT_LET_IN), or no server could be reached (code NOT_REACHED).
@@ -60,7 +60,7 @@ class ServerReply(NamedTuple):
 
 
 class ProposalReply(NamedTuple):
-    """A server's proposal of held rooms, received `elapsed_us` after the first attempt."""
+    """The rooms that a server proposes and holds for a request, received `elapsed_us` after the first attempt."""
 
     proposal: Proposal
     elapsed_us: int
@@ -126,9 +126,9 @@ def _send_with_retries(
 
 
 def _round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
-    """Send to all servers and return the first answer other than UNAVAILABLE, or None at boot time `until_us`.
+    """Send to all servers and return the first answer other than UNAVAILABLE, or None on timeout.
 
-    Servers that reply UNAVAILABLE or reject the key are not waited for.
+    `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for.
     """
     poller = zmq.Poller()
     for server in servers:
@@ -167,7 +167,7 @@ def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elaps
 
 
 class _ServerConnection:
-    """Send the request to one server, on successive connections.
+    """The connection to one server, which is reopened for each retry of the request.
 
     Until a connection is established, libzmq keeps retrying, which reveals whether the key is rejected. `answer` is the
     server's latest answer; all earlier ones were UNAVAILABLE.

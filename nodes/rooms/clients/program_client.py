@@ -1,4 +1,4 @@
-"""Client for an academic program: send a request to its faculty and wait, with an adaptive timeout (A3)."""
+"""Client for an academic program: send a request to its faculty and wait, with an adaptive timeout (requirement A3)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from projections.rooms.commands import UNAVAILABLE
 
 CLASSROOMS_DRAWN: Final = (7, 10)
 LABS_DRAWN: Final = (2, 4)
-"""Inclusive ranges for the numbers of classrooms and labs in a random request (A3)."""
+"""Inclusive ranges for the numbers of classrooms and labs in a random request (requirement A3)."""
 
 ATTEMPTS_MAX: Final = 3
 """Maximum attempts per request within its timeout. Each uses a new connection and the same transaction id."""
@@ -33,7 +33,7 @@ class AdaptiveTimeout:
 
     def __init__(self, min_us: int = 2_000_000, max_us: int = 12_000_000) -> None:
         if not 0 < min_us <= max_us:
-            raise ValueError("a time limit needs 0 < min_us <= max_us")
+            raise ValueError("the timeout's range must satisfy 0 < min_us <= max_us")
         self._min_us = min_us
         self._max_us = max_us
         self._smoothed_us: float | None = None
@@ -93,7 +93,7 @@ class NoAnswer(NamedTuple):
 
 
 def draw_request(random: Random, program: str, term: str | None = None) -> ProgramRequest:
-    """Return a random request for 7–10 classrooms and 2–4 labs (A3)."""
+    """Return a random request for 7–10 classrooms and 2–4 labs (requirement A3)."""
     return ProgramRequest(program, random.randint(*CLASSROOMS_DRAWN), random.randint(*LABS_DRAWN), term)
 
 
@@ -116,7 +116,7 @@ class RequestRetryState:
         self._attempts = 0
 
     def next_attempt(self) -> int | None:
-        """Start an attempt and return its deadline (boot time in µs), or None if no attempts are left."""
+        """Start an attempt and return its deadline (in µs since boot), or None if no attempts are left."""
         if self._attempts == ATTEMPTS_MAX:
             return None
         self._attempts += 1
@@ -132,7 +132,7 @@ class RequestRetryState:
         return None
 
     def _in_doubt(self, res: Res) -> Res:
-        """Turn UNAVAILABLE into UNKNOWN if there was an earlier attempt.
+        """Change the status UNAVAILABLE (not executed) to UNKNOWN (possibly executed) if there was an earlier attempt.
 
         UNAVAILABLE covers only the attempt it answers. An earlier one may have been accepted before the faculty
         restarted, or may still arrive.

@@ -18,7 +18,7 @@ class AttemptResult(NamedTuple):
     """The outcome of one attempt.
 
     answer       the reply, or None if none arrived in time
-    ended_us     the boot time at which the attempt ended
+    ended_us     when the attempt ended, in µs since boot
     was_let_in   the handshake succeeded, so the request may have been delivered
     is_refused   the faculty rejected the client's key
     was_there    a process was listening at the address
@@ -40,7 +40,7 @@ def attempt(
     security: SocketSecurity,
     there_by_us: int | None = None,
 ) -> AttemptResult:
-    """Send `payload` once and wait for the reply until `until_us` (boot time in µs).
+    """Send `payload` once and wait for the reply until `until_us` (in µs since boot).
 
     Give up at `there_by_us` if nothing is listening by then. Also give up early if the faculty disconnects or rejects
     the key. Each attempt uses a new socket, because a REQ socket cannot resend an unanswered request.

@@ -32,12 +32,12 @@ class ResultJournal:
         self._awaited_epoch: int | None = None
 
     def await_epoch_after(self, epoch: int) -> None:
-        """Reset `new_result`, and set it when the first result from an epoch above `epoch` arrives."""
+        """Start waiting for a failover: clear `new_result` until a result arrives that was decided after `epoch`."""
         self.new_result = None
         self._awaited_epoch = epoch
 
     def saw(self, faculty_id: int, res: Res, began_us: int) -> None:
-        """Record the first definite result of a request that was first sent at boot time `began_us`."""
+        """Record the first definite result of a request that was first sent at `began_us` (µs since boot)."""
         ended_us = read_clock().boot_us  # the result may have arrived after the loop last read the clock
         self.statuses[res.status] += 1
         receipt = res.receipt
@@ -64,7 +64,7 @@ class ResultJournal:
 
 
 def _same(first: Res, second: Res) -> bool:
-    """Compare two results, ignoring the number of copies, which can change over time (A10)."""
+    """Return whether two results are equal, ignoring how many nodes store their event, which can change over time."""
     if first.receipt is None or second.receipt is None:
         return first == second
     return first._replace(receipt=first.receipt._replace(copies=0)) == second._replace(

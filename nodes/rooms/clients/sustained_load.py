@@ -67,7 +67,7 @@ LOOK_US: Final = 50_000
 
 
 class _TermNames:
-    """Generate term names, moving to the next one every TERM_TRANSACTIONS transactions."""
+    """Generate academic term names for the load, starting a new term every TERM_TRANSACTIONS transactions."""
 
     def __init__(self, prefix: str) -> None:
         self._prefix = prefix
@@ -94,7 +94,7 @@ class RequestPacer:
         self._rushed_until_begun = self._journal.begun + count
 
     def next_us(self, now: ClockReading) -> int:
-        """Return the boot time at which a client that starts a transaction now may start the next."""
+        """Return when a client that starts a transaction now may start its next one, in µs since boot."""
         rests = self._journal.begun >= self._rushed_until_begun
         return now.boot_us + (self._rest_us if rests else 0)
 
@@ -199,7 +199,7 @@ class SustainedLoad:
 
 
 class _LoadProgram:
-    """A program that sends transactions to its faculty one at a time, over a REQ socket."""
+    """A simulated academic program that sends transactions to its faculty one at a time, over a REQ socket."""
 
     def __init__(self, shared: _LoadContext, faculty: FacultyConfig, name: str, encoding: Encoding) -> None:
         self._shared = shared
@@ -279,7 +279,7 @@ class _LoadTransaction:
 
 
 class _DirectClient:
-    """A direct client with a DEALER per server. It sends arrays of messages to the active server."""
+    """A load client that bypasses the faculties, sending batched requests to the active server over a DEALER socket."""
 
     def __init__(
         self, shared: _LoadContext, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int

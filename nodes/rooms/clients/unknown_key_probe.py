@@ -1,4 +1,4 @@
-"""Check that every port of a cluster rejects a client with an unknown key (CP11)."""
+"""Check that every port of a cluster rejects a client with an unknown key (requirement CP11)."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The faculty process, a proxy between programs and servers: a pure core and two messaging patterns."""
+"""The faculty process, a proxy between academic programs and servers: its logic and two ways to reach the servers."""

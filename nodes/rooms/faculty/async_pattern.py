@@ -1,4 +1,4 @@
-"""The asynchronous messaging pattern (A4): one persistent DEALER socket per server."""
+"""The asynchronous messaging pattern (requirement A4): one persistent DEALER socket per server."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ PATTERN: Final = "async"
 
 
 class DealerUplink(PersistentConnections):
-    """Send requests on the shell's persistent connections, one to each server."""
+    """Send a faculty's requests over its persistent DEALER sockets, one to each server."""
 
     def __init__(self, shell: FacultyShell) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""The load-balancing broker pattern (A4): a new REQ socket for each transaction."""
+"""The load-balancing broker pattern (requirement A4): a new REQ socket for each transaction."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ PATTERN: Final = "lbb"
 
 
 class ReqUplink(PerRequestConnections[Socket]):
-    """Send each transaction on its own socket. The shell's persistent connections only show if a server is up."""
+    """Send each transaction on its own REQ socket.
+
+    The faculty's persistent sockets only show whether a server is up.
+    """
 
     def __init__(self, shell: FacultyShell, connections_max: int = CONNECTIONS_MAX) -> None:
         super().__init__(connections_max)

@@ -17,7 +17,7 @@ ENDED_MAX: Final = 20_000
 
 
 class FinishedTransaction(NamedTuple):
-    """An earlier request with a transaction id.
+    """A finished request, remembered in case its transaction id is used again.
 
     `stands` is whether the servers stored a result for it, or None if that is unknown. The other fields are copied
     from its `Transaction`.
@@ -36,14 +36,14 @@ class FinishedTransaction(NamedTuple):
 
 
 class FinishedTransactions:
-    """Finished transactions by id: the last `UNSURE_MAX` that ended UNKNOWN and the last `ENDED_MAX` others."""
+    """Recently finished transactions by id: up to `UNSURE_MAX` with an unknown outcome and `ENDED_MAX` others."""
 
     def __init__(self) -> None:
         self._unsure: dict[str, FinishedTransaction] = {}
         self._ended: dict[str, FinishedTransaction] = {}
 
     def of(self, transaction_id: str) -> FinishedTransaction | None:
-        """Return the last request with this id, preferring one that ended UNKNOWN."""
+        """Return the last request with this transaction id, preferring one whose outcome is unknown."""
         return self._unsure.get(transaction_id) or self._ended.get(transaction_id)
 
     def is_in_doubt(self, transaction_id: str) -> bool:
@@ -52,7 +52,7 @@ class FinishedTransactions:
         return transaction_id in self._unsure or (ended is not None and not ended.stands)
 
     def end(self, transaction: Transaction, stands: bool) -> None:
-        """Record a transaction for which the servers stored a result (`stands`), or that they refused as invalid."""
+        """Record a finished transaction. `stands` is True if the servers stored a result, False if it was invalid."""
         self._unsure.pop(transaction.reserve.transaction_id, None)
         _remember(self._ended, ENDED_MAX, transaction, stands)
 

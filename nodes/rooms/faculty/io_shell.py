@@ -1,4 +1,4 @@
-"""The I/O shell of a faculty: pass messages from programs and servers to the core, and execute its effects.
+"""The I/O layer of a faculty: pass incoming messages to `FacultyCore`, and execute the actions that it returns.
 
 The two messaging patterns differ only in the uplink, which sends messages to the servers.
 """
@@ -74,11 +74,11 @@ class Uplink(Protocol):
     """Send a faculty's messages to the servers. No method blocks."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
-        """Queue a message, replacing any earlier one of this transaction."""
+        """Queue a message for a server, replacing any unsent message of the same transaction."""
         ...
 
     def abandon(self, transaction_id: str) -> None:
-        """Forget this transaction."""
+        """Drop the transaction's unsent message and close its dedicated connection, if any."""
         ...
 
     def flush(self) -> None:
@@ -91,7 +91,7 @@ class Uplink(Protocol):
 
 
 class FacultyShell:
-    """Connect one `FacultyCore` to its sockets and files. A `LoopParticipant` of the event loop."""
+    """Connect one `FacultyCore` to its sockets and files, and run it in the event loop."""
 
     def __init__(
         self,
@@ -217,7 +217,7 @@ class FacultyShell:
         return bool(int(self.dealers[server].get(zmq.EVENTS)) & zmq.POLLOUT)
 
     def on_payload(self, server: str, payload: bytes, now: ClockReading) -> None:
-        """Decode a payload from a server and pass its messages to the core."""
+        """Decode a payload from a server and pass its messages to `FacultyCore`."""
         for message in wire.decode_answers(payload).messages:
             if isinstance(message, DroppedMessage):
                 self.metrics.ignored[message.why] += 1
@@ -227,7 +227,7 @@ class FacultyShell:
                 self._carry_out(self.core.on_server_message(server, message, now))
 
     def close(self) -> None:
-        """Close all sockets and flush the timings file."""
+        """Close all sockets and flush the file of latency samples."""
         self._stop_listening()
         self._disconnect_servers()
         self._timings.close()
@@ -261,7 +261,7 @@ class FacultyShell:
             socket.close()
 
     def _follow_beats(self) -> None:
-        """Stop polling for heartbeats, and have the event loop deliver them as they arrive."""
+        """Register the heartbeat sockets with the event loop, to read heartbeats on arrival, not periodically."""
         self._rests_until_us = None
         for server, beats in self._beats.items():
             self.loop.register(beats, partial(self._on_beats, server, beats))
@@ -333,7 +333,7 @@ class FacultyShell:
 
 
 def settings_of(config: ClusterConfig, faculty: FacultyConfig) -> FacultySettings:
-    """Extract the core's settings from the cluster configuration."""
+    """Extract one faculty's `FacultySettings` from the cluster configuration."""
     timing = config.timing
     return FacultySettings(
         faculty_id=faculty.id,

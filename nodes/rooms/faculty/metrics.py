@@ -19,7 +19,7 @@ from projections.rooms.history.latency import LEGS
 
 
 class FacultyMetrics(Collector):
-    """Collect the metrics of one faculty. `ignored` counts messages dropped by the shell; the core counts its own."""
+    """Collect the metrics of one faculty. `ignored` counts the messages that its I/O layer dropped."""
 
     def __init__(self, core: FacultyCore, faculty_id: int, pattern: str, whys: tuple[str, ...]) -> None:
         self._core = core
@@ -30,11 +30,11 @@ class FacultyMetrics(Collector):
         self.ignored = dict.fromkeys(whys, 0)
 
     def observe(self, leg: str, us: int) -> None:
-        """Record the duration of one leg of a transaction, in microseconds."""
+        """Record the duration of one stage of a transaction, such as request to proposal, in microseconds."""
         self._legs[leg].observe(us)
 
     def observe_outage(self, phase: str, us: int) -> None:
-        """Record the duration of one phase of an outage, in microseconds."""
+        """Record the duration of one phase of a server outage, in microseconds."""
         self._outages[phase].observe(us)
 
     def collect(self) -> Iterator[Metric]:

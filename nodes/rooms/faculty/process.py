@@ -50,7 +50,7 @@ class _FacultyResources(NamedTuple):
 
 
 class _HostedFaculty:
-    """One faculty with its own lock, authenticator, shell and exporter."""
+    """One of a process's faculties, with its own directory lock, authenticator, sockets and HTTP server."""
 
     def __init__(self, faculty: FacultyConfig, shared: _FacultyResources) -> None:
         name = f"faculty:{faculty.id}"

@@ -33,7 +33,7 @@ HEAVY_REQUESTS_MAX: Final = {"async": 2, "lbb": 1}
 """Rate limit of `FairQueue` for programs with more than about eight queued requests."""
 
 WAIT_US_MAX: Final = 5_000_000
-"""Half of a faculty's default response timeout."""
+"""How long a request may be queued before it gets BUSY: half of a faculty's default response timeout."""
 
 S = TypeVar("S", bound=Hashable)
 """A session: the connection on which a program waits for its result. Treated as opaque here."""
@@ -84,7 +84,10 @@ class ProgramQueues(Generic[S]):
     def on_payload(
         self, session: S, identity: Hashable, speaks_for: int | None, payload: Payload, now: ClockReading
     ) -> list[Effect]:
-        """Queue a program's message for `admit`. The sender may act only as program `speaks_for` (None: as any)."""
+        """Queue a program's message for `admit`.
+
+        `speaks_for` is the id of the only program that the sender may act as, or None for any.
+        """
         queued = _QueuedRequest(session, identity, speaks_for, payload, now.boot_us)
         for refused in self.queues.add(identity, queued, len(payload), now.boot_us):
             self.refused += 1
@@ -95,13 +98,16 @@ class ProgramQueues(Generic[S]):
         return self._taken_effects()
 
     def admit(self, now: ClockReading) -> list[Effect]:
-        """Pass one loop iteration's share of requests to the core. Call this only if `queues.next_turn_us` is set."""
+        """Pass as many queued requests to `FacultyCore` as one loop iteration allows.
+
+        Call this only if `queues.next_turn_us` is set.
+        """
         under_way_max = IN_FLIGHT_MAX if self._core.follows is None else self._under_way_max
         self.queues.take_turn(under_way_max - self._core.in_flight, now)
         return self._taken_effects()
 
     def on_answered(self, route: ReplyRoute[Any]) -> None:
-        """Free the in-flight slot of the program that was answered."""
+        """Record that a program's request was answered, so that another queued one can be forwarded."""
         self.queues.end(route.identity)
 
     def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: ClockReading) -> ProcessingProgress:

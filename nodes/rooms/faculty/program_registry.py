@@ -1,4 +1,4 @@
-"""Assign ids to a faculty's programs (A21), and keep them in a small file so that they survive restarts.
+"""Assign ids to a faculty's programs (requirement A21), and keep them in a small file so that they survive restarts.
 
 The servers identify a program by its id and keep the name from its first request. An id must therefore never be
 assigned to a second name. If the file is lost, numbering continues in a random, almost certainly unused range.
@@ -76,7 +76,7 @@ class ProgramRegistry:
                 self._ids[name] = key
 
     def unsaved(self) -> str | None:
-        """Return the file's new content, or None if nothing was registered since the last call."""
+        """Return the registry as JSON for saving, or None if nothing was registered since the last call."""
         has_new, self._has_new = self._has_new, False
         return self.to_json() if has_new else None
 
@@ -147,7 +147,7 @@ def _are_ids(ids: Any) -> bool:
 
 
 def _random_first_id() -> int:
-    """Return the first id of a random one of two million blocks, each large enough for a whole registry.
+    """Choose where program ids restart after the registry file was lost: at one of two million blocks of ids.
 
     The first block is never chosen, because a faculty's original registry starts there.
     """

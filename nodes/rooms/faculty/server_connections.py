@@ -1,4 +1,4 @@
-"""Queue a faculty's messages to the servers and assign them to connections, for both patterns (A4).
+"""Queue a faculty's messages to the servers, on persistent or per-transaction connections (requirement A4).
 
 These classes implement `Uplink` without I/O. Subclasses add sockets (async_pattern, broker_pattern) or the simulator's
 virtual network.
@@ -67,8 +67,8 @@ class _TransactionConnection(NamedTuple, Generic[C]):
 class PerRequestConnections(ABC, Generic[C]):
     """The load-balancing broker pattern: a connection for each transaction, at most `connections_max` at one time.
 
-    A connection strictly alternates requests and responses. A transaction's SOL and ACK normally share one; a retry
-    closes it and opens a new one to the active server.
+    A connection strictly alternates requests and responses. A transaction's request and its answer to the proposal
+    normally share one; a retry closes it and opens a new one to the active server.
     """
 
     def __init__(self, connections_max: int = CONNECTIONS_MAX) -> None:

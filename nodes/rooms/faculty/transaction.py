@@ -44,7 +44,7 @@ class Transaction:
     def timed(
         self, leg: str, began_us: int, now: ClockReading, status: str = "", code: str | None = None
     ) -> RecordLatency:
-        """Return the effect that records a leg from `began_us` until now."""
+        """Return a `RecordLatency` for the stage `leg` of this transaction, lasting from `began_us` until now."""
         reserve = self.reserve
         us = now.boot_us - began_us
         return RecordLatency(leg, us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "")
@@ -53,7 +53,7 @@ class Transaction:
 def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:
     """Return whether the server may have sent this result unprompted, because the proposal expired.
 
-    In that case the response to the ACK is still to come.
+    In that case the response to the faculty's answer (accept or reject) is still to come.
     """
     return isinstance(message, Res) and message.code == ACK_TIMEOUT and transaction.ack_sent_us is not None
 
@@ -61,7 +61,7 @@ def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:
 def is_anothers(receipt: Receipt | None, transaction: Transaction) -> bool:
     """Return whether a result belongs to a different request with the same id.
 
-    The receipt's number of copies is ignored, because it may have changed since.
+    Results are compared by their receipts, ignoring how many nodes store the event, which may have changed since.
     """
     if receipt is None or transaction.stood is None:
         return False

@@ -1,1 +1,1 @@
-"""Server process of the rooms application: client request handling, worker pool and metrics."""
+"""Server process of the room allocation application: client request handling, worker pool and metrics."""

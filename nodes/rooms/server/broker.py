@@ -1,4 +1,4 @@
-"""Load-balancing broker for the request-reply pattern (A5).
+"""Load-balancing broker for the request-reply pattern (requirement A5).
 
 The broker keeps a queue of idle worker processes and gives the next job to the one that has been idle longest. Small
 jobs have priority, and large jobs leave one worker free for them. If a worker dies, it is restarted and its jobs are
@@ -125,7 +125,7 @@ class Broker:
         self._busy: dict[bytes, BusyWorker] = {}
         self._pool = [WorkerSlot(-RESPAWN_US) for _ in range(size)]
         self.next_check_us = 0
-        """Boot time of the next health check of the pool."""
+        """When the next health check of the pool is due, in µs since boot."""
 
     @property
     def pids(self) -> list[int]:

@@ -36,7 +36,7 @@ OVERLOAD: Final = "OVERLOAD"
 """Code of the alert that this server raises when it refuses too many requests."""
 
 LEGS: Final = ("sol_prop", "ack_res", "sol_res")
-"""Named after request and response. `sol_res` is a SOL that gets its result at once: denied, refused or repeated."""
+"""Transaction stages: request to proposal, answer to result, and request to result (denied, refused or repeated)."""
 
 RELEASE: Final = "release"
 CLOSE: Final = "close"
@@ -54,7 +54,7 @@ REGISTRAR_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
     OPEN: (ACCEPTED, INVALID, UNAVAILABLE),
     CORRECT: (ACCEPTED, INVALID, UNAVAILABLE),
 }
-"""Possible statuses by verb. Success is CANCELED for a release, and ACCEPTED for the others."""
+"""Possible statuses by administrative operation. Success is CANCELED for a release, and ACCEPTED for the others."""
 
 OTHER: Final = "other"
 """The `faculty` label of all faculties that are not in the configuration."""
@@ -70,8 +70,8 @@ READINGS_MAX: Final = 8
 class ServerMetrics(Collector):
     """Collect the allocation metrics of one server.
 
-    `faculties` maps configured faculty ids to their patterns. Results for other clients are labelled `other`, so that
-    clients cannot create series. `terms` are the configured terms.
+    `faculties` maps configured faculty ids to their messaging patterns. Results for other clients are labelled `other`,
+    so that clients cannot create series. `terms` are the configured terms.
     """
 
     def __init__(
@@ -99,7 +99,7 @@ class ServerMetrics(Collector):
     # -- recording
 
     def on_measured(self, measured: Iterable[Measured]) -> None:
-        """Record the latency and status of PROP and RES messages sent to clients."""
+        """Record the latency and status of the proposals and results sent to clients."""
         legs, results = self._legs, self._results
         for leg, pattern, status, faculty_id, _, _, _, us in measured:
             legs[leg, pattern].observe(us)
@@ -110,21 +110,27 @@ class ServerMetrics(Collector):
                 self._count(*key)
 
     def on_late(self, leg: str, pattern: str, us: int) -> None:
-        """Record the latency of a RES that reports an earlier expiry. `on_expiry` has already counted the result."""
+        """Record the latency of a reply saying that a proposal had expired.
+
+        `on_expiry` has already counted the result.
+        """
         self._legs[leg, pattern].observe(us)
 
     def on_expiry(self, pattern: str | None, faculty_id: int) -> None:
-        """Count an expired hold as a result. `pattern` is the waiting client's, or None if no client waits."""
+        """Count an expired proposal as a result.
+
+        `pattern` is the waiting client's messaging pattern, or None if none waits.
+        """
         self._count(CANCELED, pattern or self._faculties.get(faculty_id, "lbb"), faculty_id)
 
     def on_registrar(self, verb: str, status: str) -> None:
-        """Count the response to an administrative request (one of VERBS)."""
+        """Count the response to an administrative request: release rooms, or open, correct or close a term."""
         self._registrars[verb, status] += 1
 
     def on_refusal(
         self, status: str, code: str | None, pattern: str, faculty_id: int | None, leg: str | None = None
     ) -> None:
-        """Count a request that was refused without effect. `leg` may be one of VERBS."""
+        """Count a refused request. `leg` names the operation if the request was administrative, such as `close`."""
         if code is not None and code in self.refusals:
             self.refusals[code] += 1
         if leg in VERBS:
@@ -133,7 +139,10 @@ class ServerMetrics(Collector):
             self._count(status, pattern, faculty_id)
 
     def _count(self, status: str, pattern: str, faculty_id: int | None) -> None:
-        """Count a result, adding a series if a configured faculty uses another pattern than configured."""
+        """Count a result by status, messaging pattern and faculty.
+
+        A series is added if a faculty uses a pattern other than its configured one.
+        """
         key = status, pattern, faculty_id
         if key not in self._results:
             key = status, pattern, faculty_id if faculty_id in self._faculties else None
@@ -180,7 +189,10 @@ class ServerMetrics(Collector):
         yield _bounds_used(application, terms)
 
     def _rooms(self, terms: list[Term]) -> GaugeMetricFamily:
-        """Count rooms by state. Mobile labs are classrooms, and are also counted as held or confirmed (A14)."""
+        """Count rooms by state.
+
+        Classrooms that serve as mobile labs are also counted as held or confirmed (requirement A14).
+        """
         rooms = GaugeMetricFamily(
             "aulario_rooms", "Rooms by state, for up to eight open terms.", labels=["term", "kind", "state"]
         )
@@ -196,7 +208,10 @@ class ServerMetrics(Collector):
 
 
 def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFamily:
-    """Report the used fraction of each limit. One program can use at most a third, one faculty at most half."""
+    """Build the gauge of how much of each limit on the server's state, such as open terms or transactions, is used.
+
+    One program can use at most a third, one faculty at most half.
+    """
     family = GaugeMetricFamily("aulario_bound_used_ratio", "Used fraction of each state limit.", labels=["bound"])
     state, bounds = application.inventory, application.settings.bounds
     for bound, used, limit in (

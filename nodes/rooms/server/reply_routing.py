@@ -70,7 +70,7 @@ class ClientExchange(Generic[S]):
 Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str]
 """Context submitted with a command and returned by the replica with its answer.
 
-The fields are the exchange, the faculty id, the transaction leg (or registrar's verb) and the transaction id.
+The fields are the exchange, the faculty id, the transaction stage (or administrative operation) and the transaction id.
 """
 
 
@@ -88,7 +88,7 @@ class Outbox(Generic[S]):
         self._payloads: list[tuple[S, bytes]] = []
 
     def answer(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
-        """Queue one reply of an exchange, encoding it here or in a worker."""
+        """Queue one reply to a client's payload, encoding it in this process or in a worker."""
         if exchange.pattern == "async" and not self._for_all:
             self.put(exchange, answer)
             return
@@ -98,7 +98,7 @@ class Outbox(Generic[S]):
             self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
 
     def put(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
-        """Encode a reply or a hold expiry notification in this process and queue it."""
+        """Encode a reply or a notice that a proposal expired, in this process and queue it."""
         message = wire.encode(answer, exchange.encoding)
         waiting = self._waiting.get(exchange.session)
         if waiting is None:

@@ -19,7 +19,7 @@ from nodes.transport import sockets
 
 
 class Worker:
-    """Event loop `LoopParticipant` that runs the jobs received from the broker."""
+    """Run the decoding and encoding jobs received from the broker, in the worker's event loop."""
 
     def __init__(self, endpoint: str, loop: Loop, context: sockets.Context) -> None:
         self._dealer = sockets.worker_dealer(context, endpoint)

@@ -56,7 +56,7 @@ _TAGS: Final[dict[str, Any]] = {
     "settled": TermChangeReply,
 }
 _FIT_AT: Final = {tag: message._fields.index("fit") for tag, message in _TAGS.items() if "fit" in message._fields}
-"""Index of the optional `fit` field, by message tag."""
+"""Index of the optional field `fit` (the request's room requirements), by message type tag."""
 
 _TAG_OF: Final = {message: tag for tag, message in _TAGS.items()}
 
@@ -70,7 +70,7 @@ def unpack(data: bytes) -> tuple[Any, ...]:
 
 
 def tagged(message: Any) -> tuple[Any, ...]:
-    """Convert a message to a tuple of its tag and fields."""
+    """Convert a message to a tuple of its type tag and fields."""
     if type(message) is Res and isinstance(reason := message.reason, DetailedReason):
         return ("res", *message[:3], (str(reason), reason.code, reason.values), *message[4:])
     return (_TAG_OF[type(message)], *message)

@@ -160,7 +160,10 @@ _SEPARATOR: Final = "\t"
 
 
 def text_of(room: Room) -> str:
-    """Format a room as a tab-separated entry of an ABR. Its parts and reservations are sent in separate fields."""
+    """Format a room as a tab-separated entry in a request to open a term (ABR).
+
+    The rooms that it is joined from and the faculties that it is reserved for are sent in separate fields.
+    """
     return _SEPARATOR.join((room.id, room.kind, room.building, str(room.seats), *room.labels))
 
 
@@ -181,7 +184,7 @@ _RESERVED_ROOMS: Final = declare(
 
 
 def _read_reserved(value: Any) -> Mapping[str, set[OwningFaculty]]:
-    """Parse `reservadas` into a map from room id to the faculties for which the room is reserved."""
+    """Parse the field `reservadas` (reserved rooms) into a map from room id to its faculties."""
     if type(value) is not list or len(value) > ROOMS_MAX or not all(type(entry) is dict for entry in value):
         raise FieldError("reservadas", f"must be a list of at most {ROOMS_MAX} maps")
     found: dict[str, set[OwningFaculty]] = {}

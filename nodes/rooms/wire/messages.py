@@ -1,7 +1,7 @@
 """The message types and result statuses of the rooms protocol.
 
-SOL, ACK and PROP use `Reserve`, `Answer` and `Proposal` from `projections.rooms.commands`. The wire fields of every
-message are declared in `nodes.rooms.wire.schema`.
+Room requests (SOL), answers to proposals (ACK) and proposals (PROP) use `Reserve`, `Answer` and `Proposal` from
+`projections.rooms.commands`. The wire fields of every message are declared in `nodes.rooms.wire.schema`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from projections.rooms.domain.requirements import Requirements
 
 UNKNOWN: Final = "UNKNOWN"
 STATUSES: Final = (ACCEPTED, DENIED, CANCELED, INVALID, UNAVAILABLE, UNKNOWN)
-"""All values of a RES's status."""
+"""All statuses that a result can have."""
 
 SERVER_STATUSES: Final = STATUSES[:-1]
 """The statuses that a server can send. Only faculties send UNKNOWN."""
@@ -56,7 +56,7 @@ class ProgramRequest(NamedTuple):
 
 
 class Receipt(NamedTuple):
-    """Identifies the event behind a result.
+    """Identifies the logged event that records a result.
 
     `hash` is the hex SHA-256 of its batch, and `copies` the number of nodes that store it.
     """
@@ -68,9 +68,9 @@ class Receipt(NamedTuple):
 
 
 class Res(NamedTuple):
-    """RES: the result of a transaction, as sent to clients.
+    """The result of a transaction as sent to clients (wire type RES).
 
-    The first seven and the last three fields are those of `Result`. `receipt` is set if the result was logged, which is
+    All fields except `receipt` and `active` are those of `Result`. `receipt` is set if the result was logged, which is
     always the case for ACCEPTED. With NOT_ACTIVE, `active` is the endpoint of the active server, if known. If `reason`
     is a `DetailedReason`, its code and values are sent as `motivo` and `valores`.
     """
@@ -90,7 +90,10 @@ class Res(NamedTuple):
 
 
 class ReleaseRequest(NamedTuple):
-    """LIB: release the confirmed rooms of a transaction (A12). The sender is identified by the connection's key."""
+    """A request to release a transaction's confirmed rooms (wire type LIB).
+
+    The connection's key identifies the sender.
+    """
 
     transaction_id: str
     faculty_id: int
@@ -98,14 +101,14 @@ class ReleaseRequest(NamedTuple):
 
 
 class CloseRequest(NamedTuple):
-    """CIE: close a term (A10). The transaction id only matches the reply to the request, and is not stored."""
+    """A request to close a term (wire type CIE). Its transaction id only matches the reply to it, and is not stored."""
 
     transaction_id: str
     term: str
 
 
 class TermClosedReply(NamedTuple):
-    """CER: the reply to a successful CIE, with the counts of `TermResult` and the receipt of its event."""
+    """The reply to a successful `CloseRequest` (wire type CER), with the term's totals and the receipt of its event."""
 
     transaction_id: str
     term: str
@@ -116,7 +119,7 @@ class TermClosedReply(NamedTuple):
 
 
 class OpenRequest(NamedTuple):
-    """ABR: open a term with these rooms, or replace the rooms of an open term.
+    """A request to open a term with these rooms, or to replace the rooms of an open term (wire type ABR).
 
     `renamed` holds (old id, new id) for each renamed room. The transaction id is stored until the term is closed.
     """
@@ -128,9 +131,9 @@ class OpenRequest(NamedTuple):
 
 
 class CorrectRequest(NamedTuple):
-    """CAM: move, release, close or reopen rooms of a term (`projections.rooms.commands.Correct`).
+    """A request to move, release, close or reopen rooms of a term (wire type CAM).
 
-    The transaction id is stored until the term is closed.
+    See `projections.rooms.commands.Correct`. The transaction id is stored until the term is closed.
     """
 
     transaction_id: str
@@ -142,7 +145,7 @@ class CorrectRequest(NamedTuple):
 
 
 class TermChangeReply(NamedTuple):
-    """HEC: the reply to a successful ABR or CAM.
+    """The reply to a successful `OpenRequest` or `CorrectRequest` (wire type HEC).
 
     `changes` names the room actually assigned for each change. `receipt` is None if nothing had to change.
     """
@@ -161,7 +164,10 @@ class InvalidMessage(NamedTuple):
     reason: str
 
     def as_res(self) -> Res:
-        """Return the BAD_FIELD reply. The reason is truncated, because the field's name alone may fill it."""
+        """Return the error reply (BAD_FIELD).
+
+        Its reason is truncated, because a field's name can exceed the length limit.
+        """
         return Res(self.transaction_id, INVALID, BAD_FIELD, f"{spoken(self.field)}: {self.reason}"[:TEXT_CHARS_MAX])
 
 
