@@ -49,7 +49,7 @@ class AuthenticatedListener(MonitoredListener, Protocol):
 class Authenticator:
     """Decide which peers may connect to the listeners of one principal.
 
-    Create one for each principal in a process. With `NoSecurity` security, every peer may connect.
+    Create one for each principal in a process. With `NoSecurity`, every peer may connect.
 
     roles    which kinds of principal may connect to which listener
     limits   connection limits by listener name; None uses the default limits
@@ -102,7 +102,7 @@ class Authenticator:
         self._listeners.remove(door)
 
     def peer_of(self, user_id: str) -> AuthenticatedPeer:
-        """Return the peer identified by a User-Id that this process assigned."""
+        """Return the peer identified by a ZeroMQ User-Id, which this process assigned during authentication."""
         peer = self._peers.get(user_id)
         if peer is None:
             name, _, key = user_id.rpartition("#")
@@ -117,11 +117,11 @@ class Authenticator:
         return self.security.allow_list.is_allowed(peer.principal, peer.key)
 
     def refuse(self, door: str, reason: str, *, address: str, key: str | None = None, why: str = "") -> None:
-        """Count and log a refusal."""
+        """Count and log a refused connection or message."""
         self.refusals.add(door, reason, read_clock().boot_us, address=address, key=key, why=why)
 
     def deadline(self) -> int:
-        """Return the boot time in µs at which `tick` is next due."""
+        """Return the time, in µs since boot, at which `tick` is next due."""
         return self._check_us
 
     def tick(self, now: ClockReading) -> bool:

@@ -61,7 +61,7 @@ BACK: Final[Mapping[str, Verbs]] = {
     REPAIR: (Batches, Mismatch, RolledBack),
     WITNESS: (Registered, Granted, Checkpointed),
 }
-"""The message types that a listener may send to a connected data node, by socket name."""
+"""The message types that a listener may send to a connected server, by socket name."""
 
 
 class RolePermissions:
@@ -77,11 +77,14 @@ class RolePermissions:
         assert all(peers.keys() <= kinds.keys() for peers in self.table.values()), "unknown kind of principal"
 
     def admits(self, door: str, peer: Principal, own: Principal) -> bool:
-        """Return whether `peer` may connect to socket `door` of process `own`. A server may not connect to itself."""
+        """Return whether `peer` may connect to the socket named `door` of process `own`.
+
+        A server may not connect to itself.
+        """
         return peer.kind in self.table[door] and self._kinds[peer.kind].is_name(peer.name) and peer != own
 
     def may_ask(self, door: str, peer: Principal, request: object) -> bool:
-        """Return whether client `peer` may send `request` to socket `door`."""
+        """Return whether client `peer` may send `request` to the listening socket named `door`."""
         return isinstance(request, self.table[door].get(peer.kind, NOTHING))
 
 
@@ -98,7 +101,7 @@ def is_configured(peer: Principal, servers: Collection[str]) -> bool:
 
 
 def may_say(door: str, peer: Principal, message: Message) -> bool:
-    """Return whether data node `peer` may send `message` to socket `door`.
+    """Return whether `peer`, a server or the witness, may send `message` to the listening socket named `door`.
 
     If the message names a sender, that sender must be `peer`.
     """
@@ -107,7 +110,7 @@ def may_say(door: str, peer: Principal, message: Message) -> bool:
 
 
 def may_say_back(door: str, peer: Principal, message: Message) -> bool:
-    """Return whether `peer`, which listens on socket `door`, may send `message` to a connected data node.
+    """Return whether `peer` may send `message` from its listening socket `door` to a server connected to it.
 
     If the message names a sender, that sender must be `peer`.
     """

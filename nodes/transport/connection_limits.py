@@ -119,7 +119,7 @@ class ConnectionLimiter:
         self._owned: dict[str, dict[int, None]] = {}
 
     def accepted(self, fd: int, now_us: int) -> list[ExcessConnection]:
-        """Record an accepted connection and return the connections to close."""
+        """Record an accepted connection and return the connections that must be closed to stay within the limits."""
         if fd in self._owners:
             return []  # its first message was read before the monitor's event
         self._new[fd] = now_us
@@ -136,7 +136,7 @@ class ConnectionLimiter:
         return excess
 
     def heard(self, fd: int, owner: str) -> list[ExcessConnection]:
-        """Record the owner of a connection that sent a message, and return the connections to close."""
+        """Record the owner (key or host) of a connection that sent a message. Return those now over the limit."""
         if self._owners.get(fd) == owner:
             return []
         self.ended(fd)
@@ -159,5 +159,5 @@ class ConnectionLimiter:
                 del self._owned[owner]
 
     def owner_of(self, fd: int) -> str | None:
-        """Return the owner of a connection, or None if unknown. Safe to call from any thread."""
+        """Return the owner (key or host) of a connection, or None if unknown. Safe to call from any thread."""
         return self._owners.get(fd) or None

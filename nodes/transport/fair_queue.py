@@ -26,13 +26,13 @@ ALL_BYTES_MAX: Final = 32 << 20
 """Limits on a single queue (messages and bytes) and on all queues together (bytes)."""
 
 PAUSE_US: Final = 20_000
-"""Pause between two turns for heavy senders while other senders are active."""
+"""Pause between two rounds of serving senders with long queues, while other senders are active."""
 
 ACTIVE_US: Final = 1_000_000
-"""How long a sender that is not heavy counts as active after its last request."""
+"""How long a sender with a short queue counts as active after its last request."""
 
 REFUSALS_MAX: Final = 2
-"""Maximum number of refusals sent between two turns. Replying to a whole flood would saturate the server."""
+"""Maximum number of refusals sent per loop iteration. Replying to a whole flood would saturate the server."""
 
 SENDERS_MAX: Final = 10_000
 """Number of tracked senders at which idle ones start to be evicted."""
@@ -41,10 +41,10 @@ M = TypeVar("M")
 
 
 class ProcessingProgress(NamedTuple):
-    """The number of requests processed from a message, and whether the message is finished.
+    """How many of the requests in a queued message were just processed, and whether none remain.
 
     Decoding a large message also counts as several requests. An unfinished message with zero requests processed is
-    retried in the next turn.
+    retried in the next loop iteration.
     """
 
     requests: int
@@ -72,9 +72,9 @@ class _SenderState(Generic[M]):
 class FairQueue(Generic[M]):
     """Per-sender request queues of one server or faculty, served round-robin.
 
-    `limits` apply to each sender. A turn processes up to `turn_max` requests. A sender with more than `heavy_bytes`
-    queued is heavy. While other senders are active, all heavy senders together get at most `heavy_max` requests per
-    turn.
+    `limits` apply to each sender. A turn (event loop iteration) processes up to `turn_max` requests. A sender with more
+    than `heavy_bytes` queued is heavy. While other senders are active, all heavy senders together get at most
+    `heavy_max` requests per turn.
     """
 
     def __init__(
@@ -100,7 +100,7 @@ class FairQueue(Generic[M]):
         self.bytes = 0
         """Total size of all queued messages."""
         self.next_turn_us: int | None = None
-        """Boot time at which `take_turn` should next be called, or None if all queues are empty."""
+        """When `take_turn` should next be called, in µs since boot, or None if all queues are empty."""
 
     def add(self, name: Hashable, message: M, size_bytes: int, now_us: int) -> list[M]:
         """Append a message to its sender's queue and return the messages that were refused.
@@ -133,7 +133,7 @@ class FairQueue(Generic[M]):
         self.bytes += size_bytes
 
     def may_answer_refused(self, size_bytes: int) -> bool:
-        """Return whether to reply to a refused message. Only a few small messages per turn get a reply."""
+        """Return whether to reply to a refused message. Only a few small ones per loop iteration get a reply."""
         self._refusals_left -= 1
         return self._refusals_left >= 0 and size_bytes <= SMALL_BYTES
 
@@ -182,7 +182,7 @@ class FairQueue(Generic[M]):
         return is_cut_short
 
     def _heavy_allowance(self, now_us: int) -> int:
-        """Return the number of requests that heavy senders may use in this turn."""
+        """Return how many requests the senders with long queues may have processed in this loop iteration."""
         for sender in self._senders.values():
             if now_us < sender.active_until_us and sender.bytes <= self._heavy_bytes:
                 return self._heavy_max if now_us >= self._heavy_from_us else 0

@@ -134,13 +134,13 @@ class Listener:
                 self.refuse(session, session.why)
 
     def rest(self, until_us: int) -> None:
-        """Pause reading until the given boot time in µs. TCP backpressure slows the senders meanwhile."""
+        """Pause reading until the given time, in µs since boot. TCP backpressure slows the senders meanwhile."""
         if self._paused_until_us is None:
             self._loop.unregister(self.socket)
         self._paused_until_us = until_us
 
     def deadline(self) -> int | None:
-        """Return the boot time in µs at which `tick` is next due, or None."""
+        """Return the time, in µs since boot, at which `tick` is next due, or None."""
         return self._paused_until_us
 
     def tick(self, now: ClockReading) -> None:

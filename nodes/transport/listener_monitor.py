@@ -109,7 +109,7 @@ class ListenerMonitor:
         self._refuse(why, ended.address if ended is not None else tcp_inspection.UNKNOWN_ADDRESS)
 
     def heard(self, fd: int, owner: str) -> None:
-        """Record the owner of a connection that sent a message, and close any connections over the limit."""
+        """Record the owner (key or host) of a connection that sent a message, and close any over the limit."""
         self._evict(self._bounds.heard(fd, owner))
 
     def end(self, fd: int) -> None:

@@ -57,7 +57,7 @@ class RejectionLog(Collector):
         self._not_logged = 0
 
     def add(self, door: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = "") -> None:
-        """Count and log a refusal at boot time `now_us`.
+        """Count and log a refusal at `now_us` (µs since boot).
 
         address   the peer's address; without the port if its key was refused, and
         nodes.transport.tcp_inspection.UNKNOWN_ADDRESS

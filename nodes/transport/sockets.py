@@ -44,10 +44,10 @@ LAST_ANSWERS_MS: Final = 200
 """How long a closed socket keeps delivering queued replies to clients (ZMQ_LINGER)."""
 
 BATCH_FRAMES_MAX: Final = 64
-"""Maximum commit batches queued per subscriber, each of up to BATCH_BYTES_MAX."""
+"""Maximum batches of events queued per subscriber, each of up to BATCH_BYTES_MAX."""
 
 BEATS_MAX: Final = 256
-"""Maximum beacons or heartbeats queued per subscriber. It is small because old ones are useless."""
+"""Maximum heartbeats queued per subscriber. It is small because old ones are useless."""
 
 MESSAGE_BYTES_MAX: Final = (1 << 20) + (4 << 10)
 """Maximum size of a client frame: an array of messages, plus slack so that a near miss gets an error reply."""
@@ -57,7 +57,7 @@ REPAIR_FRAME_BYTES_MAX: Final = FETCH_BYTES_MAX + BATCH_FRAME_BYTES_MAX
 """Maximum size of a reply to FETCH, which may exceed FETCH_BYTES_MAX by one batch."""
 
 BEAT_FRAME_BYTES_MAX: Final = 64 << 10
-"""Maximum size of a beacon, a heartbeat, or a server's message to a repair port or the witness."""
+"""Maximum size of a heartbeat, or of a server's message to a repair port or the witness."""
 
 SUBSCRIPTION_BYTES_MAX: Final = 1 << 10
 """Maximum size of a frame from a subscriber. The longest valid frame is part of the handshake."""
@@ -249,7 +249,7 @@ def watched_req(context: Context, endpoint: str, peer: Principal, security: Sock
 
 
 def worker_router(context: Context, endpoint: str) -> Socket:
-    """Bind the broker's socket for its worker pool."""
+    """Bind the ROUTER socket on which a server's broker hands jobs to its worker processes."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     return _bound(router, endpoint)
@@ -276,22 +276,22 @@ def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal
 
 
 def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
-    """Bind the socket that publishes the primary's commit batches. Backups detect and repair dropped ones."""
+    """Bind the socket that publishes the primary's batches of events. Backups detect and repair dropped ones."""
     return _pub(context, endpoint, authorization.BATCHES, security, BATCH_FRAMES_MAX)
 
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
-    """Subscribe to a primary's commit batches."""
+    """Subscribe to a primary's batches of events."""
     return _sub(context, endpoint, b"", peer, security, BATCH_FRAMES_MAX, BATCH_FRAME_BYTES_MAX)
 
 
 def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
-    """Bind the socket that publishes the primary's beacons. It is separate so that large batches cannot delay them."""
+    """Bind the socket for the primary's heartbeats to backups (beacons), separate so that batches cannot delay them."""
     return _pub(context, endpoint, authorization.BEACONS, security, BEATS_MAX)
 
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
-    """Subscribe to a primary's beacons."""
+    """Subscribe to a primary's heartbeats to its backups (beacons)."""
     return _sub(context, endpoint, b"", peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
@@ -299,12 +299,12 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Socke
 
 
 def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
-    """Bind the primary's socket for acknowledgements and repair requests."""
+    """Bind the primary's socket for backups' acknowledgements and requests for missing batches."""
     return _router(context, endpoint, authorization.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
 def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
-    """Connect a backup to the primary's socket for acknowledgements and repair requests."""
+    """Connect a backup to the primary's socket for acknowledgements and requests for missing batches."""
     return _dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
 
 
@@ -322,7 +322,7 @@ def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) ->
 
 
 def authentication_router(context: Context) -> Socket:
-    """Bind the socket that receives libzmq's ZAP requests. Raises BindFailed if the context already has one."""
+    """Bind the socket that receives libzmq's authentication (ZAP) requests. Raises BindFailed if one already exists."""
     return _bound(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 
 

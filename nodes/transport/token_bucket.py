@@ -19,7 +19,7 @@ class TokenBucket:
         self._at_us = now_us
 
     def available(self, now_us: int) -> int:
-        """Return the number of whole tokens at boot time `now_us`. A clock that goes backward adds none."""
+        """Return the number of whole tokens at `now_us` (µs since boot). A clock that goes backward adds none."""
         if now_us > self._at_us:
             self._level_micro = min(self._burst_micro, self._level_micro + (now_us - self._at_us) * self._per_s)
             self._at_us = now_us
@@ -30,5 +30,5 @@ class TokenBucket:
         self._level_micro -= tokens * _MICRO
 
     def ready_us(self, tokens: int = 1) -> int:
-        """Return the boot time in µs at which `tokens` tokens are available."""
+        """Return the time, in µs since boot, at which `tokens` tokens are available."""
         return self._at_us + max(0, -(-(tokens * _MICRO - self._level_micro) // self._per_s))

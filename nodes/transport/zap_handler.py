@@ -1,4 +1,4 @@
-"""The ZAP handler (ZeroMQ RFC 27), which libzmq consults before it accepts a new peer.
+"""The authentication handler (ZAP, ZeroMQ RFC 27), which libzmq consults before it accepts a new peer.
 
 All listeners of a process share the handler and the inbound traffic monitor. A process can host several principals,
 each with its own listeners.
@@ -34,7 +34,10 @@ Judge = Callable[[str, bytes, str, ClockReading], str | None]
 
 
 def domain_of(door: str, own: Principal) -> bytes:
-    """Return a listener's ZAP domain. It includes the principal, because one process can host several."""
+    """Return a listener's authentication (ZAP) domain.
+
+    It includes the principal, because one process can host several.
+    """
     return f"{door} {own}".encode()
 
 
@@ -58,7 +61,7 @@ class ZapHandler:
         """
 
     def ask(self, own: Principal, judge: Judge) -> None:
-        """Register `judge` to decide which peers may connect to the listeners of `own`."""
+        """Register the callback `judge`, which decides which peers may connect to the listeners of principal `own`."""
         if self._zap is None:
             self._zap = authentication_router(self._context)
             self._loop.register(self._zap, self._on_request)
