@@ -32,6 +32,6 @@ def read_credentials(path: Path) -> dict[str, Callable[..., Any]]:
     try:
         key = Ed25519PrivateKey.from_private_bytes(b32decode(seed + "=" * (-len(seed) % 8))[_SEED])
     except ValueError:
-        why = f"the secret key (seed) in {path} is invalid; create the file again with `nsc`"
+        why = f"{path} contains an invalid secret key (seed); create the file again with `nsc`"
         raise ConfigError("engine.credentials", why) from None
     return {"user_jwt_cb": jwt.encode, "signature_cb": lambda nonce: b64encode(key.sign(nonce.encode()))}
