@@ -29,7 +29,7 @@ role_option = click.option(
 
 
 def groups_of(place: ChatLocation) -> Sequence[str]:
-    """Return the names of all groups."""
+    """Return the names of all chat groups."""
 
     async def ask() -> Sequence[str]:
         async with calling(place.config, OPERATOR) as caller:

@@ -35,7 +35,7 @@ FOUNDED_WITHIN_S: Final = 60.0
 
 
 class ChatLocation(NamedTuple):
-    """A chat's configuration and directory, and the directory of the rooms cluster that serves its pages (`campus`)."""
+    """The location of a chat: its configuration, its directory, and the directory of the rooms cluster (`campus`)."""
 
     config: ClusterConfig
     directory: Path
@@ -63,7 +63,7 @@ def _place_of(directory: Path) -> ChatLocation:
 
 
 def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
-    """Return the chat directory inside `campus`, writing its configuration first if it has none.
+    """Return the chat's directory inside the rooms cluster's directory `campus`, writing its configuration if missing.
 
     Raises ConfigError or OSError.
     """
@@ -106,9 +106,9 @@ def groups_of(rooms: ClusterConfig) -> Sequence[str]:
 
 
 async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> Sequence[Principal]:
-    """Create any missing initial groups, the announcer's user and, if `guests` is set, the guests.
+    """Create the chat's missing initial groups, its room announcement bot and, if `guests` is set, the demo users.
 
-    Return the guests. Raises RequestFailed, KeysError or OSError.
+    Return the demo users. Raises RequestFailed, KeysError or OSError.
     """
     groups = groups_of(rooms)
     async with calling(chat, OPERATOR) as caller:
@@ -125,7 +125,7 @@ async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> S
 
 
 def let_in(directory: Path, people: Collection[Principal]) -> None:
-    """Create and allow keys for each person who has no allowed key.
+    """Create keys for each person who has no allowed key, and add them to the allow-list.
 
     A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
     """

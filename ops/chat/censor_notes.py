@@ -13,7 +13,7 @@ SHOWN_MAX: Final = 100
 
 
 def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: str) -> Path:
-    """Append a censor's note about a message, and return the file's path.
+    """Append a censor's note about a message to the censor's notes file, and return its path.
 
     Only the file's owner can read it. Raises OSError.
     """
@@ -31,7 +31,10 @@ def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: st
 
 
 def notes_of(directory: Path, censor: str, group: str) -> Sequence[Mapping[str, Any]]:
-    """Return a censor's last SHOWN_MAX notes about a group, in the format of `take_note`. Raises OSError."""
+    """Return a censor's most recent notes (at most SHOWN_MAX) about a group, in the format of `take_note`.
+
+    Raises OSError.
+    """
     path = _path(directory, censor)
     if not path.exists():
         return []

@@ -34,7 +34,7 @@ def chat() -> None:
 @click.argument("name")
 @process_options
 def part(name: str, **options: Any) -> None:
-    """Run one chat service: the binder, a store or a lock service.
+    """Run one chat service: the binder (service registry), a message store or a lock service.
 
     The chat's servers and witness are run with `aulario server` and `aulario witness`.
 

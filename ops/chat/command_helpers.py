@@ -45,7 +45,7 @@ def run(doing: Coroutine[Any, Any, Found]) -> Found:
 
 
 def ask_manager(place: ChatLocation, *requests: Any) -> Sequence[Said]:
-    """Send requests to the manager as the operator and return the replies. Exits at the first failure."""
+    """Send requests to the chat's group manager as the operator and return the replies. Exits at the first failure."""
 
     async def ask() -> Sequence[Said]:
         async with calling(place.config, OPERATOR) as caller:

@@ -30,7 +30,7 @@ def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:
 
 
 def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mapping[str, Any]:
-    """Create the initial groups and return the chat's fields for the `ready` message.
+    """Create the chat's initial groups, and return the details that `aulario up` prints once the cluster is ready.
 
     These are the number of groups and the guests' sign-in links, or `trouble` with an error message.
     """

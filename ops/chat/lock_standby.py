@@ -24,7 +24,7 @@ SEEN_AGAIN_S: Final = 1.5
 
 
 class LockServiceMonitor:
-    """Poll the binder to detect that no lock service is registered.
+    """Poll the chat's service registry (binder) to detect that no lock service is registered.
 
     After a lock service or the binder starts, the lock service has STARTED_WITHIN_S to register.
     """
@@ -40,7 +40,7 @@ class LockServiceMonitor:
         self._registered_by_s = time.monotonic() + STARTED_WITHIN_S
 
     def is_missed(self) -> bool:
-        """Return whether the binder has had no lock service for longer than the grace period."""
+        """Return whether no lock service has been registered for longer than the grace period."""
         now_s = time.monotonic()
         if now_s < self._next_poll_s:
             return False
@@ -65,7 +65,7 @@ class LockServiceStandby:
         self._watch = LockServiceMonitor(cluster.config)
 
     def turn(self, ended: Sequence[str]) -> str | None:
-        """Start the other lock service if the active one is in `ended` or is missing from the binder.
+        """Start the other lock service if the active one has exited (is in `ended`) or is no longer registered.
 
         Return a message describing the failover, or None if there was none.
         """

@@ -27,7 +27,7 @@ COLUMNS = ("number", "time", "author", "kind", "text")
 @directory_option
 @output_option(TABLE, JSON, CSV)
 def trace(group: str, author: str | None, directory: Path, output: str) -> None:
-    """Show all messages and adverts ever sent to GROUP, read from two of the five stores.
+    """Show all messages and adverts ever sent to GROUP, read from two of the chat's five message stores.
 
     \b
     Examples:

@@ -151,7 +151,7 @@ def censor(name: str, directory: Path) -> None:
 @click.argument("text")
 @directory_option
 def advertise(name: str, group: str, text: str, directory: Path) -> None:
-    """Send an advert to GROUP as the advertiser NAME, and print how many screens received it.
+    """Send an advert to GROUP as the advertiser NAME, and print how many connected clients received it.
 
     \b
     Example:
@@ -176,7 +176,10 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
 
 
 def show(event: ChatEvent) -> None:
-    """Print an event. Control characters in messages are neutralized so that they cannot affect the terminal."""
+    """Print a chat event, such as a new message.
+
+    Control characters in messages are neutralized so that they cannot affect the terminal.
+    """
     kind, fields = event
     if kind == "MISSED":
         click.echo(f"* {count(fields['count'], 'message')} missed")
@@ -192,7 +195,7 @@ def show(event: ChatEvent) -> None:
 
 
 def short_number(number: int) -> str:
-    """Format a message number for display: 2.17 is the 17th number issued in lock service epoch 2."""
+    """Format a message number as EPOCH.COUNTER: 2.17 is the 17th number that the lock service issued in its epoch 2."""
     return f"{number // EPOCH_NUMBERS}.{number % EPOCH_NUMBERS}"
 
 
