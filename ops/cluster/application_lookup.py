@@ -19,7 +19,7 @@ _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
 
 
 def kinds_of(config: ClusterConfig) -> Kinds:
-    """Return the kinds of principals that the cluster's application defines."""
+    """Return the kinds of key owners (principals), such as server or operator, in the cluster's application."""
     if config.application == CHAT:
         from nodes.chat.principals import KINDS as CHAT_KINDS
 
@@ -30,19 +30,19 @@ def kinds_of(config: ClusterConfig) -> Kinds:
 
 
 def principals_of(config: ClusterConfig) -> Sequence[Principal]:
-    """Return the principals for which `aulario init` creates keys."""
+    """Return the key owners (principals) for which `aulario init` creates keys."""
     owners: Sequence[Principal] = _cluster_keys(config).principals_of(config)
     return owners
 
 
 def processes_of(config: ClusterConfig) -> Sequence[Principal]:
-    """Return the principals that are cluster processes."""
+    """Return the key owners (principals) that are processes of the cluster, such as its servers."""
     processes: Sequence[Principal] = _cluster_keys(config).processes_of(config)
     return processes
 
 
 def projections_of(config: ClusterConfig) -> Sequence[Projection]:
-    """Return the projections that the cluster's servers snapshot, in their initial state."""
+    """Return an empty instance of each projection (state derived from the log) that the servers save in snapshots."""
     processes = import_module("nodes.chat.process" if config.application == CHAT else "nodes.rooms.server.process")
     application: Application = processes.application(config, config.servers[0])
     return application.projections()

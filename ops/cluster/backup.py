@@ -133,7 +133,7 @@ def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
 
 
 def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | None = None) -> BackupCompletionMarker:
-    """Verify the hash chain and the application's rules for the whole copy, and return its marker.
+    """Verify the hash chain and the application's rules for the whole copy, and return the backup's completion marker.
 
     Raise LogDamaged, or CommandExit with the first rule violation.
     """

@@ -7,7 +7,7 @@ from typing import Any
 
 
 def agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Combine the latest comparisons that the running servers report.
+    """Return whether the running servers have the same state, from their latest comparisons of state digests.
 
     agree      False if any comparison differed, None if no running servers have been compared, otherwise True
     servers    the servers in the comparisons that differed, or else in those that matched
@@ -27,7 +27,7 @@ def agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
 
 
 def digest_lines(servers: Sequence[Mapping[str, Any]]) -> Iterator[str]:
-    """Yield one line for each distinct digest and one for the result of comparing them; none before the first."""
+    """Yield a line for each distinct state digest that the servers report, then one that says whether they agree."""
     holders: dict[tuple[int, str], list[str]] = {}
     for server in servers:
         if report := server["state_digest"]:

@@ -190,7 +190,7 @@ def alone_in(directory: Path) -> Iterator[None]:
 
 
 def _refuse_orphans(directory: Path) -> None:
-    """Raise ConfigError if the directory holds a log or register, which a new cluster id would not match."""
+    """Raise ConfigError if the directory holds server or witness data, which would not match a new cluster id."""
     for name in ("data.mdb", "register"):
         for found in sorted(directory.glob(f"*/{name}")):
             data = f"{directory} has data of a cluster ({found.parent.name})"
@@ -198,13 +198,13 @@ def _refuse_orphans(directory: Path) -> None:
 
 
 def trial_engine(config: ClusterConfig) -> JetStreamConfig:
-    """Return the settings of a single NATS server on this host, listening on the witness's port."""
+    """Return the `[engine]` settings for a single test NATS server on this host, using the witness's port."""
     url = config.witness.endpoint.replace("tcp:", "nats:")
     return JetStreamConfig((url,), config.cluster_id.replace(".", "-"), replicas=1)
 
 
 def is_on_trial(config: ClusterConfig) -> bool:
-    """Return whether `aulario up` starts the NATS server itself."""
+    """Return whether the log is stored in a test NATS server that `aulario up` starts itself."""
     return config.engine is not None and config.engine.urls == trial_engine(config).urls
 
 

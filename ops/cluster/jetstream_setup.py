@@ -127,7 +127,7 @@ def program_path() -> str:
 
 
 def why_silent(config: ClusterConfig) -> str | None:
-    """Return why the NATS server of `aulario up --engine` is not reachable yet, or None if it is."""
+    """Return why the NATS server started by `aulario up --engine` is not reachable yet, or None if it is reachable."""
     try:
         socket.create_connection(_address(config), timeout=1.0).close()
     except OSError as error:
@@ -145,7 +145,7 @@ def _address(config: ClusterConfig) -> tuple[str, int]:
 
 
 def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, int]:
-    """Append missing batches to the stream, and return the numbers of batches already present and added.
+    """Copy a log's missing event batches to the JetStream stream. Return the numbers already present and added.
 
     May raise `CommandExit` or `LogError`.
     """
@@ -161,7 +161,7 @@ def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, in
 
 
 class LogEnd(NamedTuple):
-    """The position of the last event in a log that may have been acknowledged to a client."""
+    """The epoch and sequence number of a log's last event that may have been acknowledged to a client."""
 
     epoch: int
     seq: int
@@ -174,10 +174,11 @@ def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
 
 
 def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
-    """Return the position of the last event that may have been acknowledged to a client.
+    """Return the epoch and sequence number of the last event that may have been acknowledged to a client.
 
-    The stored commit position lags behind it, so in a log without an engine every event counts. In a local copy of an
-    engine's log, only events up to the last checkpoint count, because the engine may never have accepted later ones.
+    The stored commit position lags behind it, so in a log replicated between servers every event counts. In a local
+    copy of a JetStream log, only events up to the last checkpoint count, because JetStream may never have accepted
+    later ones.
     """
     with opened(data) as log:
         head_seq = log.head().seq
@@ -210,7 +211,7 @@ async def _fill(
 
 
 async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
-    """Connect to the stream, creating it if necessary, and return it with its length.
+    """Connect to the JetStream stream, creating it if necessary, and return it with its length.
 
     Raise `CommandExit` with the last NATS error on failure.
     """
@@ -254,7 +255,7 @@ def first_batch(config: ClusterConfig) -> Batch:
 
 
 async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) -> int:
-    """Append batches after `position` and return their number.
+    """Append event batches to the JetStream stream after message `position`, and return how many were added.
 
     The writes can be pipelined because no server is writing to the stream yet.
     """

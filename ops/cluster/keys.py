@@ -44,7 +44,7 @@ COLUMNS = ("principal", "fingerprint", "created", "allowed", "secret", "problem"
 
 
 def named_principal(text: str) -> Principal:
-    """Parse a command-line value as a principal of either application (rooms or chat)."""
+    """Parse a command-line value as a key owner (principal) of the rooms or chat application, such as `server:a`."""
     with suppress(ValueError):
         return principals.principal(text, OF_CHAT)
     try:
@@ -197,9 +197,9 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
 
 
 def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
-    """Return whether the configuration contains a principal or, for a program, its faculty.
+    """Return whether a key's owner is in the configuration. For a program, its faculty is looked up.
 
-    Other kinds, such as operators, are never listed in the configuration and always pass.
+    Other owners, such as operators, are never listed in the configuration and always pass.
     """
     if owner.kind == "server":
         return owner.name in {item.name for item in config.servers}
@@ -231,7 +231,7 @@ def _revoke_command(principal: Principal, fingerprint: str) -> str:
 
 
 def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
-    """Yield a row for each key that is allowed or has its secret here, by principal, then one per invalid key file."""
+    """Yield a table row for each key that is allowed or whose secret is on this host, then one per invalid key file."""
     allowed = AllowList(keys_dir)
     key_dir = allowed_directory(keys_dir)
     rows = {(item.principal, item.fingerprint): _row(item, key_dir, allowed=True) for item in allowed.all()}
@@ -257,7 +257,7 @@ def _row(public: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
 
 
 def _old_key_warning(row: Mapping[str, Any], allowed: AllowList) -> str | None:
-    """Return a warning if this key is still allowed although its principal has a newer one."""
+    """Return a warning if this key is still on the allow-list although its owner has a newer one."""
     owner = principals.principal(row["principal"])
     newest = allowed.newest(owner)
     if not row["allowed"] or newest is None or newest.fingerprint == row["fingerprint"]:
@@ -269,7 +269,7 @@ def _old_key_warning(row: Mapping[str, Any], allowed: AllowList) -> str | None:
 
 
 def _missing_secret_warning(public: PublicKeys, allowed: AllowList) -> str | None:
-    """Return a warning if a listening principal's local key is not the newest one, which its peers expect."""
+    """Return a warning if a process that accepts connections has an older key on this host than its peers expect."""
     newest = allowed.newest(public.principal)
     if public.principal.kind not in LISTENING or newest in (None, public):
         return None

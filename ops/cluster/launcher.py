@@ -122,7 +122,7 @@ class _FailedProcesses:
         return True
 
     def refuse_without(self, in_sync: Iterable[str]) -> None:
-        """Raise `CommandExit` if all in-sync servers failed to start, since no other server may become primary."""
+        """Raise `CommandExit` if every up-to-date server failed to start, since no other may become primary."""
         needed = {f"server-{name}" for name in in_sync}
         if needed and needed <= set(self.names):
             raise self._error(needed, "; no other server can become primary, as it may lack committed events")

@@ -16,7 +16,7 @@ def is_here(server: ServerConfig) -> bool:
 
 
 def log_elsewhere(server: ServerConfig) -> str | None:
-    """Return the host of a server whose local data directory is only an unused copy, or None otherwise.
+    """Return the host on which a server really runs if its data directory here is an unused copy, otherwise None.
 
     The directory is such a copy if the server has never run in it and the server's address belongs to another machine.
     May raise `LogError` or `PermissionError`.

@@ -14,7 +14,7 @@ from ops.terminal.options import configuration, process_options
 
 
 def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
-    """Set up logging and parent-death handling for this process, and return its configuration."""
+    """Set up logging, make this process exit with its parent if requested, and return its configuration."""
     if options["parent"] is not None:
         from nodes.process.parent_death import die_with_parent
 

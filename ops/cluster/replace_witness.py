@@ -70,7 +70,7 @@ def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witn
 
 
 def _allow(keys: Path, public: PublicKeys) -> None:
-    """Allow a new key and revoke the lost one.
+    """Add a replacement key to the allow-list, and revoke the lost machine's key.
 
     Program keys are not revoked, because programs on other machines may share the principal.
     """

@@ -1,4 +1,4 @@
-"""The reference deployment (A2): ten faculties with five programs each, named in `data/programs.csv`."""
+"""The sample faculties of a new cluster: ten with five programs each, named in `data/programs.csv`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Collect the `/status` of every process of a cluster into one cluster status.
 
 The cluster status is the JSON output of `aulario up` and `aulario status`. It has `servers` in configured order,
-`witness` (or the `engine` that holds the log), `faculties`, and a messenger's services as `parts`. Each entry combines
+`witness` (or `engine`, if JetStream stores the log), `faculties`, and a chat's services as `parts`. Each entry combines
 a process's configuration and current status. A process that does not respond has `"alive": false`. If a different
 process responds at its address, `"foreign"` names that process.
 """
@@ -37,7 +37,7 @@ def fetch_status(url: str) -> Plain | None:
 
 
 def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[str, str]:
-    """Return each process's HTTP URL by name, servers first. A standby runs only in place of a failed process."""
+    """Return each process's HTTP URL by name, servers first. A chat's standby services run only after a failure."""
     names = {f"server-{server.name}": server.http for server in config.servers}
     if config.engine is None:
         names["witness"] = config.witness.http
@@ -110,7 +110,7 @@ def processes_in(observed: Mapping[str, Any]) -> list[Plain]:
 
 
 def _parts(parts: list[Plain]) -> list[Plain]:
-    """Mark a stopped service as standby if its configured standby has replaced it."""
+    """Return the status entries of a chat's services, marking a stopped one as standby if its standby took over."""
     replaced = {part["part"].partition("-")[0] for part in parts if part["standby"] and part["alive"]}
     return [
         {**part, "standby": part["standby"] or (not part["alive"] and part["part"].partition("-")[0] in replaced)}
@@ -142,7 +142,7 @@ _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 
 def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
-    """Return a message that names the processes whose id differs from `pids`, or None if all match.
+    """Return a message that names the processes whose PID differs from `pids`, or None if all match.
 
     This detects a cluster started from a copy of the directory, which has the same names and ports.
     """
@@ -153,7 +153,10 @@ def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
 
 
 def unreadiness(observed: Plain) -> str | None:
-    """Return why the cluster is not ready, or None if one server is active, all are in sync and faculties follow it."""
+    """Return why the cluster is not ready, or None if it is.
+
+    A cluster is ready when one server is primary, all servers are in sync, and the faculties send to the primary.
+    """
     processes = processes_in(observed)
     conflicts = strangers(observed)
     if conflicts:
@@ -176,14 +179,17 @@ def unreadiness(observed: Plain) -> str | None:
 
 
 def in_sync(observed: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
-    """Return the servers that could be primary now. With an engine, each reports this itself; the primary cannot."""
+    """Return the names of the servers that are up to date and could be primary now.
+
+    Normally the primary reports them. If JetStream stores the log, each server reports its own readiness.
+    """
     if "engine" in observed:
         return {server["name"] for server in observed["servers"] if server["ready"]}
     return set(leader["in_sync"])
 
 
 def strangers(observed: Plain) -> list[tuple[str, str, str]]:
-    """Return (name, description of the other process, URL) for each process whose address another process uses."""
+    """Return (name, other process, URL) for each cluster process at whose address a different process responds."""
     processes = processes_in(observed)
     return [(label(entry), entry["foreign"], entry["http"]) for entry in processes if entry["foreign"] is not None]
 

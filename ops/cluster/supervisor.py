@@ -123,7 +123,7 @@ class Supervisor:
         }
 
     def members(self, name: str) -> Sequence[str]:
-        """Return the nodes that a shared process serves, or just `name` for any other process."""
+        """Return the names of the faculties that run in the process `name` if it is shared, otherwise just `name`."""
         return self._members.get(name, (name,))
 
     def drop(self, name: str) -> None:
@@ -132,12 +132,12 @@ class Supervisor:
         self._members.pop(name, None)
 
     def start_beside(self, name: str, arguments: Sequence[str]) -> None:
-        """Start an auxiliary process, which `is_over` ignores."""
+        """Start an auxiliary process, such as the web server, which is ignored when checking if the cluster exited."""
         self._auxiliary.add(name)
         self.start({name: arguments})
 
     def runs(self, name: str) -> bool:
-        """Return whether a process is running right now, regardless of what `turn` has reported."""
+        """Return whether a process is running right now, even if its exit has not been reported by `turn` yet."""
         return self._children[name].process.poll() is None
 
     def is_over(self, *, restarts: bool) -> bool:
@@ -221,7 +221,7 @@ class Supervisor:
     def await_ready(
         self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _never
     ) -> None:
-        """Wait until `unreadiness` returns None.
+        """Wait until the cluster is ready, that is, until the callback `unreadiness` returns no reason to wait.
 
         Raise `CommandExit` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
         whenever a server reports progress in reading its log.

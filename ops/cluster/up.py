@@ -77,12 +77,12 @@ def up(
     output: str,
     **reading: Any,
 ) -> None:
-    """Run servers, witness and faculties as separate processes, until Ctrl-C. All faculties share one.
+    """Run servers, witness and faculties as separate processes, until Ctrl-C. All faculties share one process.
 
-    When the cluster is ready, its addresses are printed, followed by a link to the web interface. Running
-    the command again on the same directory resumes from the stored state. Ports, security, faculties,
-    patterns, timings, rooms and the messenger are remembered from the first start unless given again;
-    --apart, --restart, --observe and --no-web apply to one run only.
+    When the cluster is ready, its addresses are printed, followed by a link to the web interface. Running the command
+    again on the same directory resumes from the stored state. Ports, security, faculties, patterns, timings, rooms and
+    the chat are remembered from the first start unless given again; --apart, --restart, --observe and --no-web apply to
+    one run only.
 
     After Ctrl-C or SIGTERM the exit code is 0, or 130 if the cluster was not ready yet. If all processes
     exit, it is the exit code of the last one.
@@ -159,7 +159,7 @@ def up(
 
 
 def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
-    """Start Prometheus under the supervisor, wait for its first scrapes, and add its URL to the ready line."""
+    """Start Prometheus, wait until it has scraped every process, and add its URL to the output of `aulario up`."""
     options = ["--chat"] if chat else []
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
     url = observed_url(cluster.config)
@@ -169,7 +169,7 @@ def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
 
 
 def _start_web(cluster: RunningCluster, directory: Path) -> None:
-    """Start the web interface, wait until it responds, and add its link to the ready line.
+    """Start the web interface, wait until it responds, and add its link to the output of `aulario up`.
 
     If it exits first, the cluster keeps running and `_watch` reports the reason.
     """
@@ -216,7 +216,7 @@ def _watch(cluster: RunningCluster, directory: Path, *, restart: bool) -> None:
 
 
 def _standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
-    """Return the failover controller for a messenger's lock service, or None for other clusters."""
+    """Return the failover controller for a chat's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
     from ops.chat.lock_standby import LockServiceStandby

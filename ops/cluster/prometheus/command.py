@@ -36,12 +36,12 @@ READY_LIMIT_S: Final = 1.0
 
 
 def listen_port(config: ClusterConfig) -> int:
-    """Return the port of the Prometheus that `up` runs."""
+    """Return the port of the Prometheus server that `aulario up --observe` runs."""
     return PORT if config.base_port is None else config.base_port + BASE_PORTS - 1
 
 
 def observed_url(config: ClusterConfig) -> str:
-    """Return the URL of the Prometheus that `up` runs."""
+    """Return the URL of the Prometheus server that `aulario up --observe` runs."""
     return f"http://{HOST}:{listen_port(config)}"
 
 

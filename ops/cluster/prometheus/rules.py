@@ -23,13 +23,16 @@ _UNITS_S: Final = {"s": 1, "m": 60, "h": 3_600}
 
 
 def rules_yml(name: str, interval_s: int) -> str:
-    """Return one of `RULE_FILES`, with every range widened to at least `SCRAPES_MIN` scrapes."""
+    """Return the text of a Prometheus rule file, with each query range covering at least `SCRAPES_MIN` scrapes."""
     text = (GRAFANA_DIRECTORY / "prometheus" / name).read_text(encoding="utf-8")
     return "".join(_widen(rule, SCRAPES_MIN * interval_s) for rule in _RULE_START.split(text))
 
 
 def _widen(rule: str, range_min_s: int) -> str:
-    """Widen the short ranges of one rule, and extend its `for` by as much: a single event stays in range longer."""
+    """Widen a Prometheus rule's query ranges to at least `range_min_s` seconds.
+
+    Its `for` duration grows by the same amount, because a single event now stays in range longer.
+    """
     added_s = max((range_min_s - _seconds(duration) for duration in _RANGE.findall(rule)), default=0)
     if added_s <= 0:
         return rule
