@@ -35,7 +35,7 @@ class UnsupportedHost(Exception):
 
 
 def show(outcome: RunSeriesSummary, output: str) -> None:
-    """Print an outcome as text or as a single JSON object."""
+    """Print the summary of a series of test runs as text or as a single JSON object."""
     if output == JSON:
         print_json(asdict(outcome))
         return

@@ -55,7 +55,7 @@ class ConsistencyReport:
 
     @property
     def results(self) -> int:
-        """The number of completed transactions."""
+        """The number of transactions that got a final result."""
         return sum(self.statuses.values())
 
     def broken(self) -> list[str]:
@@ -71,7 +71,7 @@ class ConsistencyReport:
 
 
 def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> ConsistencyReport:
-    """Check the journals of drained loads against the cluster's logs.
+    """Check the results that the load generators recorded against the cluster's logs, once the load has ended.
 
     A cluster that looks recovered may still be changing its in-sync set (the witness may receive a removal late), so
     the logs get up to `AT_REST_WITHIN_S` to become equal.
@@ -110,7 +110,7 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
 
 
 def drain(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
-    """Stop starting transactions, then wait for those in flight and for the cluster to become quiescent.
+    """Stop the load generators, then wait for their pending transactions and for the servers' logs to be equal.
 
     Both waits have a timeout, after which the function returns normally.
     """
@@ -122,9 +122,9 @@ def drain(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
 
 
 def until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLoad] = ()) -> bool:
-    """Poll `fact` and return whether it became true within `within_s`.
+    """Poll the condition `fact` and return whether it became true within `within_s` seconds.
 
-    Re-raise the exception of any load that fails.
+    If one of the load generators fails meanwhile, its exception is re-raised.
     """
     deadline_s = time.monotonic() + within_s
     while not fact():

@@ -1,4 +1,4 @@
-"""`aulario demo`: run the reference load on a new cluster, kill the primary halfway through, and check the logs."""
+"""`aulario demo`: run a sample load on a new cluster, kill the primary halfway through, and check the logs."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ COLUMNS = (
               help="Create the cluster in this new directory and keep it.")  # fmt: skip
 @output_option(TABLE, JSON)
 def demo(seed: int | None, directory: Path | None, output: str) -> None:
-    """Run the reference load on a new cluster: ten faculties with five programs each, using both patterns.
+    """Run the reference load on a new cluster: ten faculties with five programs each, using both messaging patterns.
 
     The primary is killed after half of the results. At the end, the logs of both servers are checked and
     the command that shows the rooms in a browser is printed.

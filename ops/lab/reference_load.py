@@ -1,4 +1,4 @@
-"""The reference load (A2): the programs of all faculties request rooms concurrently.
+"""The reference load that the demo runs: the programs of all faculties request rooms concurrently.
 
 The requests are determined by the seed alone.
 """

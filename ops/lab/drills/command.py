@@ -190,7 +190,10 @@ def _start_drill(seed: int | None) -> int:
 
 
 class _DrillRun(NamedTuple):
-    """The result of the cycles run on one cluster. `broken` has a message for each violated guarantee."""
+    """The result of repeatedly injecting a fault into one cluster.
+
+    `broken` has a message for each violated guarantee.
+    """
 
     courses: list[FaultTimeline]
     verdict: ConsistencyReport
@@ -256,7 +259,10 @@ def _run_cycles(
 
 
 def _summarize(runs: Sequence[_DrillRun]) -> dict[str, Any]:
-    """Aggregate the statistics of all runs. Times are medians; detection and promotion times come from the log (R5)."""
+    """Aggregate the statistics of all drill runs.
+
+    Times are medians; those of detection and promotion are from the log.
+    """
     verdicts = [run.verdict for run in runs]
     takeovers = [epoch for verdict in verdicts for epoch in verdict.epochs if epoch.cause == "failover"]
     reply_times = [course.first_reply_ms for run in runs for course in run.courses]

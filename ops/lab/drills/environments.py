@@ -41,15 +41,15 @@ class DrillEnvironment(Protocol):
         ...
 
     def on(self, host: str) -> AbstractContextManager[None]:
-        """Return a context in which new sockets and threads belong to the given host."""
+        """Return a context manager inside which new sockets and threads belong to the given simulated host."""
         ...
 
     def seen_from(self, host: str) -> ClusterConfig:
-        """Return the configuration with the endpoints through which the given host reaches the cluster."""
+        """Return the cluster's configuration with the endpoints that the given simulated host must connect to."""
         ...
 
     def cut(self, links: Collection[Link]) -> None:
-        """Block exactly these links and unblock all others."""
+        """Block exactly these (source, target) network links and unblock all others."""
         ...
 
 

@@ -34,7 +34,7 @@ RUSHED_WITHIN_S: Final = 10.0
 
 @dataclass(slots=True, frozen=True)
 class ClientCounts:
-    """The parameters of the client load.
+    """The numbers and pace of the clients that run during a failure drill.
 
     programs: Programs per faculty.
     clients: Direct clients on host c.
@@ -82,7 +82,7 @@ class FaultScenario:
 
 @dataclass(slots=True)
 class FaultTimeline:
-    """The record of one fault injection. Times are boot-clock microseconds.
+    """The record of one fault injection. Times are in µs since boot.
 
     began_us: When all faults were in place.
     ended_us: Just before they were reverted.
@@ -99,7 +99,10 @@ class FaultTimeline:
 
 
 def set_scene(lab: DrillEnvironment, cluster: RunningCluster, drawn: random.Random) -> FaultContext:
-    """Wait until the cluster is ready and return the context for a fault. Raise `CommandExit` on timeout."""
+    """Wait until the cluster is ready and return the `FaultContext` for injecting a fault.
+
+    Raise `CommandExit` on timeout.
+    """
     servers = await_ready(cluster)["servers"]
     active = next(server for server in servers if server["active"])
     backup = next(server["name"] for server in servers if not server["active"])
@@ -120,7 +123,10 @@ def await_ready(cluster: RunningCluster) -> dict[str, Any]:
 
 @contextmanager
 def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Iterator[list[SustainedLoad]]:
-    """Start the client loads and close them on exit. Yield the load of host c first, then those of the server hosts."""
+    """Start the load generators, yield them, and close them on exit.
+
+    The first runs on the host of the witness and faculties; the others run on the servers' hosts.
+    """
     loads: list[SustainedLoad] = []
     with ExitStack() as stack:
         hosts = ["c", *(server.name for server in lab.config.servers if clients.beside_servers)]
@@ -142,7 +148,7 @@ def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Itera
 
 
 def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
-    """Send the next `count` transactions of each load without pauses, and wait until some have completed."""
+    """Make each load generator send its next `count` transactions without pauses, and wait until some complete."""
     ended = loads[0].journal.statuses.total()
     for load in loads:
         load.rush(count)
@@ -198,7 +204,7 @@ def asked_and_answered(spans: Sequence[RequestSpan], course: FaultTimeline) -> i
 def minority_results(
     scene: FaultContext, topology: FaultScenario, course: FaultTimeline, loads: Sequence[SustainedLoad]
 ) -> int:
-    """Count the transactions that clients on the minority server's host started and completed during the fault."""
+    """Count the transactions started and completed during a network partition by clients on its minority side."""
     if topology.minority is None or len(loads) == 1:
         return 0
     hosts = [server.name for server in scene.lab.config.servers]

@@ -29,7 +29,7 @@ class FaultTarget(StrEnum):
     """The target of a fault.
 
     `CLIENTS` share a host with the witness and the faculties. `FACULTY` is the first faculty, and `BROKER` is the first
-    faculty that uses the lbb pattern.
+    faculty that uses the load-balancing broker pattern (`lbb`).
     """
 
     PRIMARY = "primary"
@@ -53,7 +53,7 @@ class FaultContext:
     drawn: random.Random
 
     def points(self, role: FaultTarget) -> tuple[str, ...]:
-        """Return the network nodes (see `ops.lab.drills.environments`) that a role currently maps to."""
+        """Return the names of the network nodes (hosts or witness) that currently have a role, such as primary."""
         if role is FaultTarget.EVERYONE:
             return POINTS
         return (
@@ -101,7 +101,7 @@ class CutLinks:
             scene.lab.cut(())
 
     def resolved(self, scene: FaultContext) -> set[Link]:
-        """Return the links between the network nodes that currently have these roles."""
+        """Return the links to block, with each role (such as primary) replaced by its current network nodes."""
         return {
             (source, target)
             for sources, targets in self.links
@@ -112,7 +112,7 @@ class CutLinks:
 
 
 def both(one: FaultTarget, other: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
-    """Return the links in both directions between two roles."""
+    """Return the network links in both directions between two roles, such as primary and backup."""
     return (one, other), (other, one)
 
 

@@ -1,4 +1,4 @@
-"""The rolling-restart drill: restart each process with SIGTERM under load, waiting for sync in between."""
+"""The rolling-restart drill: restart each process with SIGTERM under load, one at a time."""
 
 from __future__ import annotations
 
@@ -107,9 +107,9 @@ def _restart(scene: FaultContext, cluster: RunningCluster, role: FaultTarget, lo
 
 
 def spans_of(scene: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
-    """Return the transactions completed after `from_us`.
+    """Return the timings of the transactions completed after `from_us`.
 
-    For a faculty role, return only that faculty's accepted ones.
+    If `role` is a faculty, only that faculty's accepted transactions are included.
     """
     spans = list(takewhile(lambda span: span.ended_us > from_us, reversed(load.journal.spans)))
     if role not in (FaultTarget.FACULTY, FaultTarget.BROKER):

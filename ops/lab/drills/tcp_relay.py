@@ -51,7 +51,7 @@ class TcpRelay:
         self._threads[0].start()
 
     def mute_after(self, mark: bytes) -> None:
-        """Drop all replies to all clients once a client has sent `mark`. The mark itself is still forwarded."""
+        """Drop all replies to all clients once a client has sent the bytes `mark`, which are still forwarded."""
         self._mute_after = mark
 
     def hold(self, *ways: Direction) -> None:
@@ -71,7 +71,10 @@ class TcpRelay:
         self._disconnect_all()
 
     def restore(self) -> None:
-        """Undo `cut` and `mute_after`. Existing connections are closed, because they may have lost data."""
+        """Resume normal forwarding after `cut` or `mute_after`.
+
+        Existing connections are closed, because they may have lost data.
+        """
         self._mute_after = None
         self.muted.clear()
         self._disconnect_all()

@@ -1,1 +1,1 @@
-"""The performance report (A19, CP7): run a load, collect request timings, and summarize them."""
+"""The performance report: run a load, collect request timings, and summarize them."""

@@ -1,4 +1,4 @@
-"""Run the acceptance cases CP1 to CP6 and CP10 against a real cluster."""
+"""Run the report's end-to-end acceptance tests (cases CP1 to CP6 and CP10) against a real cluster."""
 
 from __future__ import annotations
 
@@ -159,7 +159,7 @@ def _term(case: str) -> str:
 
 
 def _ask(stage: LoadDriver, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[FinalReply]:
-    """Send the requests one at a time, wait until the logs are quiescent, and return the results."""
+    """Send the requests one at a time, wait until all servers have committed the same log, and return the results."""
     results = stage.ask(_requests(faculty, term, *rooms), 1)
     _await_quiescence(stage)
     return results
@@ -190,7 +190,10 @@ def _exported(stage: LoadDriver) -> Iterator[dict[str, Any]]:
 
 
 def _await_quiescence(stage: LoadDriver) -> None:
-    """Wait until the logs are quiescent. Only then is a running server's commit position up to date on disk."""
+    """Wait until all servers have committed the same log.
+
+    Only then is a running server's commit point current on disk.
+    """
     _until(lambda: at_rest(stage.config))
 
 
@@ -213,7 +216,7 @@ def _times_confirmed(stage: LoadDriver, result: FinalReply) -> int:
 
 
 def _count_logged(data: Path, results: Sequence[FinalReply]) -> int:
-    """Count the results that a server's log records with the same status."""
+    """Count the results received by clients that a server's log records with the same status."""
     model = LatencyReadModel(len(results) * 2 + 1_000_000)
     with opened(data) as log:
         for batch in committed(log):

@@ -32,7 +32,7 @@ FORMAT: Final = 1
 
 
 class RequestGroup(NamedTuple):
-    """The requests of one column of Table 3. `seconds` is the total duration of all its rounds."""
+    """The requests summarized in one column of the latency table. `seconds` is the total duration of all its rounds."""
 
     load: LoadSpec | None
     pattern: str
@@ -42,7 +42,10 @@ class RequestGroup(NamedTuple):
 
 
 def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | None, rooms: Sequence[Plain]) -> Plain:
-    """Return all data of a report. Durations are in milliseconds, and timeline positions are relative to the kill."""
+    """Return all data of a report.
+
+    Durations are in milliseconds, and timeline positions are relative to when the primary was killed.
+    """
     requests = list(model.requests.values())
     cells = _cells_of_run(run, requests) if run is not None else _cells_by_pattern(requests)
     names = {faculty.id: faculty.name for faculty in config.faculties}
@@ -83,7 +86,7 @@ def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[Re
 
 
 def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
-    """Group requests by pattern, for a cluster whose load did not come from `aulario report --run`."""
+    """Group requests by messaging pattern, for a cluster whose load did not come from `aulario report --run`."""
     by_pattern: dict[str, list[RequestLatency]] = {}
     for request in requests:
         if request.pattern is not None:
@@ -146,7 +149,7 @@ def _legs(cell: RequestGroup) -> Iterator[Plain]:
 
 
 def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[Plain]:
-    """Count each program's satisfied and unsatisfied requests, by load."""
+    """Count each program's satisfied and unsatisfied requests, separately for each workload of the report."""
     programs: dict[tuple[int, str], list[Plain]] = {}
     for cell in cells:
         counts: dict[tuple[int, str], Counter[bool]] = {}

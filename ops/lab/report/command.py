@@ -1,4 +1,4 @@
-"""`aulario report`: measure request latencies (Table 3), failover, resource usage and the acceptance cases."""
+"""`aulario report`: measure request latencies, failover, resource usage and the acceptance cases."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ def report(
     language: str,
     output: str,
 ) -> None:
-    """Report request latencies for each leg of the protocol, and write them to DIR as HTML, CSV and JSON.
+    """Report request latencies for each step of the protocol, and write them to DIR as HTML, CSV and JSON.
 
-    With --run, first start a new cluster in DIR and run the load of Table 3: five faculties with five programs
-    each, both patterns, and the minimum (7+2) and maximum (10+4) classrooms and labs. The primary is then killed
-    under load. Without --run, DIR must hold an earlier run, or a running or stopped cluster whose processes
-    recorded the timings of their latest requests.
+    With --run, first start a new cluster in DIR and run the load for the latency table (Table 3): five faculties with
+    five programs each, both messaging patterns, and the minimum (7+2) and maximum (10+4) classrooms and labs. The
+    primary is then killed under load. Without --run, DIR must hold an earlier run, or a running or stopped cluster
+    whose processes recorded the timings of their latest requests.
 
     Exits with 1 if an acceptance case of --all fails.
 
@@ -111,7 +111,7 @@ def _run(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, eve
 
 
 def _terms_shown(run: RunRecord | None) -> dict[str, str] | None:
-    """Return the last term of each load, mapped to the load's name."""
+    """Return the terms whose rooms the report shows: each workload's last term, mapped to the workload's name."""
     if run is None:
         return None
     last = {round_.load: round_.term for round_ in run.rounds}
@@ -144,7 +144,7 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
 
 
 def _print_table3(table: tables.ReportTable, title: str) -> None:
-    """Print Table 3 with each row's label on its own line, because the labels are too long for a column."""
+    """Print the latency table, with each row's label on its own line because it is too long for a column."""
     widths = [max(len(row[i]) for row in (table.labels, *table.rows)) + 2 for i in range(1, len(table.labels))]
 
     def line(cells: Sequence[str]) -> str:

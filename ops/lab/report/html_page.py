@@ -135,7 +135,7 @@ def _recovery(figures: Plain, words: Words) -> str:
 
 
 def _timeline(strike: Plain, words: Words) -> str:
-    """Render a scatter plot of each request's duration against its start time relative to the kill."""
+    """Render a scatter plot of each request's duration against its start time since the primary was killed."""
     patterns = sorted({pattern for _, _, pattern in strike["timeline"]})
     series = [
         Series(words[pattern], [(began, max(took, 0.1)) for began, took, own in strike["timeline"] if own == pattern])
@@ -196,10 +196,10 @@ def _rooms(figures: Plain, words: Words) -> str:
 
 
 def _rooms_in(occupancy: Plain, state: str) -> float:
-    """Return the number of rooms in one bar segment.
+    """Return the number of rooms in one segment of the stacked bar chart of room states.
 
     Mobile labs have their own segment, so they are subtracted from the held rooms first and then from the confirmed
-    ones. A quiescent cluster has no held rooms.
+    ones. An idle cluster has no held rooms.
     """
     if state == "confirmed":
         return float(occupancy["confirmed"] - max(occupancy["mobile"] - occupancy["held"], 0))

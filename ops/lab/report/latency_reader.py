@@ -18,9 +18,9 @@ TIMINGS_FILE: Final = "timings.json"
 
 
 def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalReply]) -> LatencyReadModel:
-    """Return the timings read model, updated from the longest committed log and all timing files on this host.
+    """Return the latencies of all requests, from the longest committed log and the timing files on this host.
 
-    The model is cached in `keep_in`. May raise `LogError` or `OSError`.
+    The result is cached in `keep_in`. May raise `LogError` or `OSError`.
     """
     path = keep_in / TIMINGS_FILE
     with opened(longest_log(config)) as log:
@@ -46,7 +46,7 @@ def longest_log(config: ClusterConfig) -> Path:
 
 
 def _load_cached(path: Path, log: LmdbLog) -> LatencyReadModel:
-    """Load the cached model if it matches this log, and otherwise return an empty one."""
+    """Load the cached request latencies if they were computed from this log, and otherwise return an empty model."""
     try:
         model = LatencyReadModel.from_plain(json.loads(path.read_text(encoding="utf-8")))
     except (OSError, ValueError, KeyError, TypeError):

@@ -52,7 +52,7 @@ class LoadDriver:
         return results
 
     def _security_of(self, faculty_id: int) -> SocketSecurity:
-        """Return the credentials of the faculty's coordinator key, which may act for all of its programs."""
+        """Return the credentials of the key that may act for all programs of a faculty."""
         security = self._securities.get(faculty_id)
         if security is None:
             security = self._securities[faculty_id] = security_of(self.config, principals.program(faculty_id))

@@ -1,7 +1,7 @@
 """Read and write `run.json`, the facts about a run that its cluster does not record.
 
 The file holds the term of each load round, the time at which a server was killed, the processes' resource usage and the
-acceptance results. Timestamps are boot-clock microseconds.
+acceptance results. Timestamps are in µs since boot.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ FORMAT: Final = 1
 
 @dataclass(slots=True, frozen=True)
 class LoadSpec:
-    """One column of Table 3: a messaging pattern and the rooms that each program requests."""
+    """A workload for one column of the latency table: a messaging pattern and the rooms that each program requests."""
 
     pattern: str
     classrooms: int
@@ -34,7 +34,7 @@ class LoadSpec:
 
 @dataclass(slots=True, frozen=True)
 class LoadRound:
-    """One repetition of a load, in its own term."""
+    """One repetition of a workload, which runs in an academic term of its own."""
 
     load: LoadSpec
     term: str
@@ -44,9 +44,9 @@ class LoadRound:
 
 @dataclass(slots=True, frozen=True)
 class PrimaryKill:
-    """A kill of the primary with requests in flight.
+    """A record of killing the primary while requests were in flight.
 
-    `first_reply_us` is when the first result of a later epoch came.
+    `first_reply_us` is when the first result from a new primary arrived.
     """
 
     server: str
@@ -63,7 +63,7 @@ class PrimaryKill:
 
 @dataclass(slots=True, frozen=True)
 class ConcurrencyStep:
-    """One step of the stress test (CP9).
+    """One step of the stress test.
 
     It sends `in_flight` concurrent requests, in terms that start with `term_prefix`.
     """

@@ -37,7 +37,7 @@ FACULTIES = 2 * workloads.FACULTIES
 
 
 class RunOptions(NamedTuple):
-    """The options of a run: rounds per load, and whether to add mirrored loads, a failover and the acceptance cases."""
+    """The options of a report run: repetitions per workload, and which optional workloads and tests to include."""
 
     repeat: int = 1
     mirrored: bool = False
@@ -123,7 +123,7 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
 
 
 def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
-    """Check that Table 3 is complete: every request of every load got a final result."""
+    """Check that the latency table is complete: every request of every workload got a final result."""
     answered = Counter(item.term for item in stage.told if item.status in DEFINITE)
     requests = sum(answered[item.term] for item in rounds)
     filled = len({item.load for item in rounds if answered[item.term]})

@@ -25,20 +25,19 @@ class ReportTable(NamedTuple):
 
 
 def load_name(load: Plain) -> str:
-    """Return a load's short name, such as `async 7+2`."""
+    """Return a workload's short name, such as `async 7+2` (messaging pattern, classrooms + labs)."""
     rooms = f" {load['classrooms']}+{load['labs']}" if load["classrooms"] is not None else ""
     return f"{load['pattern']}{rooms}"
 
 
 def load_title(load: Plain, words: Words) -> str:
-    """Return a load's column title in Table 3."""
+    """Return a workload's column title in the latency table."""
     asks = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
     return f"{words[load['pattern']]}: {asks}"
 
 
 def table3(figures: Plain, words: Words) -> ReportTable:
-    """Build Table 3 (CP7): the rows that the specification requires, in its order, followed by additional ones.
-    """
+    """Build the latency table (Table 3 of the report): the standard rows in a fixed order, then additional ones."""
     loads = figures["loads"]
     rows = [
         [words["server_mean"], *(_figure(load["server"], "mean_ms") for load in loads)],
@@ -55,7 +54,7 @@ def table3(figures: Plain, words: Words) -> ReportTable:
 
 
 def programs(figures: Plain, words: Words) -> ReportTable:
-    """Build the table of each program's satisfied and unsatisfied requests, by load."""
+    """Build the table of each program's satisfied and unsatisfied requests, by workload."""
     loads = figures["loads"]
     rows = []
     for program in figures["programs"]:
@@ -66,7 +65,7 @@ def programs(figures: Plain, words: Words) -> ReportTable:
 
 
 def legs(figures: Plain, words: Words) -> ReportTable:
-    """Build the table of latency statistics for each protocol leg of each load."""
+    """Build the table of latency statistics for each protocol step of each workload."""
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
     rows = [
         [
@@ -111,7 +110,7 @@ def usage(figures: Plain, words: Words) -> ReportTable:
 
 
 def cases(figures: Plain, words: Words) -> ReportTable:
-    """Build the table of expected and observed results for the acceptance cases CP1 to CP11."""
+    """Build the table of expected and observed results for the acceptance tests."""
     verdicts = {True: words["met"], False: words["not_met"], None: words["not_measured"]}
     rows = [
         [case["name"], words[f"expected_{case['name']}"], _observed(case, words),
@@ -192,7 +191,7 @@ def _range(summary: Plain | None) -> str:
 
 
 def _by_program(figures: Plain, load: Plain, what: str, words: Words) -> str:
-    """Format a load's per-program request counts as a range, or as one number if all are equal, with their total."""
+    """Format the request counts of a workload's programs as a range (one number if all are equal) and a total."""
     counts = [row[what] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
     if not counts:
         return NOTHING

@@ -1,4 +1,4 @@
-"""Acceptance case CP11: listeners reject an unknown key, exchange no messages with it, and count the attempt."""
+"""Acceptance test: every listening socket rejects a client with an unknown key, and counts the attempt."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ COUNTER: Final = "rsm_auth_refused_total"
 
 
 def cp11(stage: LoadDriver) -> AcceptanceResult:
-    """Check that every kind of listener rejects a client with an unknown key."""
+    """Check that every kind of listening socket rejects a client with an unknown key."""
     if stage.config.security == "none":
         return AcceptanceResult("CP11", None, "unencrypted")
     faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
@@ -43,7 +43,7 @@ def cp11(stage: LoadDriver) -> AcceptanceResult:
 
 
 def refusals(http: str) -> dict[str, int]:
-    """Return a process's counts of rejected unknown keys by listener, or an empty dict if it does not respond."""
+    """Return how often each socket of a process rejected an unknown key, or {} if the process does not respond."""
     connection = HTTPConnection(*http_address(http), timeout=METRICS_TIMEOUT_S)
     try:
         connection.request("GET", "/metrics")

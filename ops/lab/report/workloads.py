@@ -1,4 +1,4 @@
-"""The report's loads: Table 3 (CP7), a failover with requests in flight (CP8), and a stress test (CP9)."""
+"""The report's workloads: latency measurement, a failover with requests in flight, and a stress test."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ STEP_REQUESTS_MIN: Final = 400
 
 
 def loads(*, mirrored: bool) -> list[LoadSpec]:
-    """Return the loads in the column order of Table 3: for each pattern, the minimum and then the maximum."""
+    """Return the latency table's workloads in column order: per messaging pattern, the smallest and largest request."""
     rooms = (MINIMUM, MAXIMUM, *(MIRRORED if mirrored else ()))
     return [LoadSpec(pattern, *asked) for pattern in PATTERNS for asked in rooms]
 
@@ -38,7 +38,7 @@ def warm_up(stage: LoadDriver) -> None:
 
 
 def rounds(stage: LoadDriver, columns: Iterable[LoadSpec], repeat: int) -> Iterator[LoadRound]:
-    """Run each load `repeat` times, each time in a new term, with five faculties of five programs sending at once."""
+    """Run each workload `repeat` times, each in a new term, with five faculties of five programs sending at once."""
     for number in range(1, repeat + 1):
         for load in columns:
             term = f"{load.pattern}-{load.classrooms}-{load.labs}-{number}"
@@ -53,7 +53,7 @@ def rounds(stage: LoadDriver, columns: Iterable[LoadSpec], repeat: int) -> Itera
 
 
 def strike(stage: LoadDriver) -> PrimaryKill:
-    """Kill the primary after half of the results, wait for the remaining results, and restart it."""
+    """Send requests, kill the primary once half are answered, wait for the other results, and restart it."""
     requests = stage.many(STRUCK_REQUESTS, *MINIMUM, "struck")
     primary = stage.primary()
     completed = 0
@@ -74,7 +74,7 @@ def strike(stage: LoadDriver) -> PrimaryKill:
 
 
 def stress(stage: LoadDriver) -> Iterator[ConcurrencyStep]:
-    """Run the load at each concurrency level in `STEPS`."""
+    """Run the stress test, once for each number of concurrent requests in `STEPS`."""
     for in_flight in STEPS:
         prefix = f"stress-{in_flight}"
         requests = stage.many(max(STEP_REQUESTS_MIN, 2 * in_flight), *MINIMUM, prefix)
