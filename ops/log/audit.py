@@ -1,4 +1,4 @@
-"""`aulario audit`: check the logs against the rules, independently of the code that wrote them."""
+"""`aulario audit`: check the logs for allocation and replication errors, independently of the code that wrote them."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ VIOLATIONS_SHOWN_MAX = 20
 
 @click.group()
 def audit() -> None:
-    """Check the logs for rule violations.
+    """Check the logs for violations of the allocation and replication rules.
 
     \b
     Example:
@@ -196,7 +196,7 @@ def _without_copies(
 
 
 def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
-    """Return a log's violations of the epoch, room and chat group rules, and its conflicts with `observed` results.
+    """Return a log's violations of the replication, room and chat rules, and conflicts with the results clients saw.
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
@@ -215,7 +215,7 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 def check_logs(
     data_dirs: tuple[Path, ...], results: SavedResults | None = None, not_here: Sequence[str] = (), held: int = 0
 ) -> dict[str, Any]:
-    """Check logs, compare them, and compare them with clients' `results`. Return a dict:
+    """Check the logs for rule violations, and compare them with each other and with clients' `results`. Return a dict:
 
     ok                True if there are no violations
     logs              each log's number of committed events and its violations
@@ -269,7 +269,7 @@ def _messages(broken: Iterable[BrokenRule]) -> list[str]:
 
 
 def first_difference(data_dirs: Sequence[Path]) -> int | None:
-    """Return the first commonly committed event at which any log differs from the first log, or None."""
+    """Return the sequence number of the first event, committed in all logs, at which they differ, or None."""
     differences = [_first_difference(data_dirs[0], other) for other in data_dirs[1:]]
     return min((seq for seq in differences if seq is not None), default=None)
 

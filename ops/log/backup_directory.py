@@ -30,7 +30,7 @@ COMPLETE: Final = "complete"
 
 
 class BackupCompletionMarker(NamedTuple):
-    """The contents of the file `complete`: the last verified event and the hash of its batch, in hex."""
+    """The file `complete`, which marks a finished backup: its last verified event and that event's batch hash."""
 
     cluster_id: str
     seq: int
@@ -42,13 +42,13 @@ def is_backup(directory: Path) -> bool:
 
 
 def backup_containing(data_dir: Path) -> Path | None:
-    """Return the backup whose log is in `data_dir`, or None for any other data directory."""
+    """Return the backup directory whose log is in `data_dir`, or None for any other data directory."""
     path = Path(os.path.realpath(data_dir))
     return path.parent if path.name == LOG and is_backup(path.parent) else None
 
 
 def read_marker(backup: Path) -> BackupCompletionMarker:
-    """Return the marker of a backup. Raise CommandExit if no backup to this directory has finished."""
+    """Read a backup's completion marker. Raise CommandExit if no backup to this directory has finished."""
     try:
         return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
     except (FileNotFoundError, ValueError, TypeError):
@@ -56,7 +56,7 @@ def read_marker(backup: Path) -> BackupCompletionMarker:
 
 
 def check_marker(data_dir: Path, log: EventLog) -> None:
-    """Raise LogDamaged if the log belongs to a backup and lacks the event that the backup's marker names."""
+    """Raise LogDamaged if the log belongs to a backup and lacks the last event that was backed up."""
     if (backup := backup_containing(data_dir)) is None:
         return
     marker = read_marker(backup)

@@ -69,7 +69,7 @@ class CheckpointEvidence:
         return {one: where for one, where in self.held.items() if one not in forged and not self.is_genuine(one)}
 
     def add(self, signed: Iterable[SignedCheckpoint], where: str) -> None:
-        """Record checkpoints found at the location `where`."""
+        """Record signed checkpoints, and the location `where` in which they were found."""
         for one in signed:
             places = self.held.setdefault(one, [])
             if where not in places:
@@ -105,7 +105,7 @@ def evidence(
 
 
 def _add_keys(found: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
-    """Add the public keys. Allow-list problems become notes, unless the cluster runs without keys."""
+    """Add the public keys for verifying checkpoints. Allow-list problems become notes if the cluster uses keys."""
     allowed: tuple[PublicKeys, ...] = ()
     if (backup := backup_containing(data)) is not None:
         if not keys:

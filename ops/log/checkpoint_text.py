@@ -1,7 +1,7 @@
 """The text format of saved checkpoints: one JSON object per line, with binary fields in hexadecimal.
 
-`key` is the Ed25519 public key that signed the checkpoint, or null if it was unknown. It does not identify the signer,
-but a signature that does not match it is forged.
+`key` is the Ed25519 public key that signed the checkpoint, or null if it was unknown. It does not prove who the signer
+is, but a signature that does not match it is forged.
 """
 
 from __future__ import annotations

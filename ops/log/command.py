@@ -126,7 +126,11 @@ log.add_command(checkpoint)
 
 
 def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
-    """Yield the last events, then with `follow` the events of each new batch, and None at every poll."""
+    """Yield the log's most recent committed events in chunks.
+
+    With `follow`, keep yielding new events as they are committed. None is yielded at every poll, so that the caller can
+    check whether stdout is still open.
+    """
     exporter = EventExporter()
     with closing(LogTailer(data_dir, partial(click.echo, err=True))) as log:
         first_seq = log.commit_seq() - lines + 1
@@ -139,7 +143,7 @@ def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -
 
 
 def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
-    """Yield the chunks that are not None. At each None, raise StdoutWriteFailed if the reader has closed stdout."""
+    """Pass on chunks of output. At each None, raise StdoutWriteFailed if stdout's reader has closed it."""
     for chunk in chunks:
         if chunk is None:
             rest(0)

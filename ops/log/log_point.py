@@ -38,13 +38,19 @@ class SequencePoint(NamedTuple):
 
 
 class TimePoint(NamedTuple):
-    """A time, which covers the whole day, minute or second that was typed. A naive `time` is in the display zone."""
+    """A point in the log, given as a time that covers the whole day, minute or second that the user typed.
+
+    A naive `time` is in the display zone.
+    """
 
     time: datetime
     length: timedelta
 
     def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
-        """Return the last committed event up to the end of this time or, with `start`, before its start."""
+        """Return the sequence number of the last committed event up to the end of this day, minute or second.
+
+        With `start`, return that of the last event before it begins.
+        """
         time = with_zone(self.time)
         if self.length == _DAY:  # a day on which the clocks change does not have 24 hours
             limit = time if start else with_zone(self.time + _DAY)

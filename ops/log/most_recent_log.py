@@ -1,4 +1,4 @@
-"""Choose and read the log that a command reports from: the one it names, or the cluster's longest on this machine."""
+"""Choose and read a command's input log: the one the user named, or the cluster's longest on this machine."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def log_options(command: Command) -> Command:
 
 
 def _cluster_directory(data_dir: Path, default: Path) -> Path:
-    """Return the directory with the configuration of the log's own cluster, or `data_dir` if none is at hand."""
+    """Return the cluster directory whose configuration matches the log in `data_dir`, or `data_dir` if none does."""
 
     def read_cluster_id() -> str:
         with opened(data_dir) as log:
@@ -127,10 +127,10 @@ def from_longest_log(
     quiet: bool = False,
     at: LogPoint | None = None,
 ) -> _Result:
-    """Apply the committed events of `longest_log` to an empty projection, and return `read(projection)`.
+    """Replay the log chosen by `longest_log` into an empty read model (projection), and return `read(projection)`.
 
-    With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the position
-    on stderr.
+    With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the last event
+    read on stderr.
     """
 
     def read_log() -> _Result:

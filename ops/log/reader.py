@@ -105,7 +105,7 @@ def opened(path: Path) -> Iterator[LmdbLog]:
 
 
 def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: LogPoint | None = None) -> _Projection:
-    """Apply the events of a log up to `end_of_reading` to an empty projection, and return the projection.
+    """Replay a log into an empty read model (projection) up to the event chosen by `end_of_reading`, and return it.
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
@@ -122,7 +122,10 @@ def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: L
 
 
 def end_of_reading(log: LmdbLog, held: int = 0, at: LogPoint | None = None) -> int:
-    """Return the last event to read: the one at `at`, or else the commit point, or `held` if that is higher."""
+    """Return the sequence number of the last event to read: the one at `at`, or else the last committed one.
+
+    Events up to `held` are on every server, so they count as committed even if this log has not recorded that yet.
+    """
     commit_seq = max(held, log.commit_seq())
     return commit_seq if at is None else at.resolve(log, commit_seq)
 
@@ -174,7 +177,7 @@ def _require_logs(logs: list[Path]) -> list[Path]:
 
 
 def place_of(data_dirs: Sequence[Path]) -> Path:
-    """Return the path to report if reading these logs crashes: the only log's directory, or the cluster's."""
+    """Return the path to name in the error if reading these logs crashes: the data directory, or the cluster's."""
     return data_dirs[0] if len(data_dirs) == 1 else data_dirs[0].parent
 
 
@@ -189,10 +192,10 @@ def _commit_seq(data_dir: Path) -> int:
 
 
 def held_by_all(data_dirs: Sequence[Path]) -> int:
-    """Return the last event that all these logs have in common, or 0.
+    """Return the sequence number of the last event that all these logs have in common, or 0.
 
-    If the logs of all servers are given, events up to it are committed whichever server becomes primary next (R1, R5),
-    even if the servers were killed before recording the commit point.
+    If the logs of all servers are given, events up to it are committed whichever server becomes primary next, even if
+    the servers were killed before recording the commit point.
     """
     with ExitStack() as stack:
         logs = [stack.enter_context(opened(path)) for path in data_dirs]

@@ -50,7 +50,7 @@ _KNOWN: Final = RES_WITH_ROOMS.names | CER.names | HEC.names
 
 
 class SavedRefusal(NamedTuple):
-    """A DENIED or CANCELED result saved without a receipt, and the event type that the log should contain."""
+    """A denied or canceled result that a client saved without a receipt, and the event type expected in the log."""
 
     transaction: Transaction
     status: str
@@ -58,7 +58,7 @@ class SavedRefusal(NamedTuple):
 
 
 class _MissingFacultyId(Exception):
-    """The line has no `faculty_id`, because it was copied from a wire message, which lacks that field."""
+    """A saved result has no `faculty_id`, because it was copied from a raw protocol message, which lacks it."""
 
 
 class SavedResults(NamedTuple):
@@ -74,7 +74,7 @@ class SavedResults(NamedTuple):
     broken: Sequence[BrokenRule] = ()
 
     def counts(self) -> dict[str, int]:
-        """Return the number of results of each kind."""
+        """Return the number of saved results in each category."""
         kinds = Counter(map(_kind, self.seen))
         return {
             **{kind: kinds[kind] for kind in ("accepted", "refused", "released", "closed")},
@@ -143,7 +143,7 @@ def _answer(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
 
 
 def _lengths(fields: Mapping[str, Any]) -> dict[str, int]:
-    """Return the count fields that a result should have, computed from its room lists."""
+    """Return the room counts that a saved result should state, computed from its room lists."""
     pairs = ((count, fields.get(rooms)) for count, rooms in COUNTED.items())
     return {count: len(rooms) for count, rooms in pairs if isinstance(rooms, list)}
 
@@ -180,7 +180,7 @@ class LoggedOutcomes:
         self._last_seq = 0
 
     def take(self, batches: Iterable[Batch]) -> None:
-        """Add the committed batches of one log, from sequence number 1."""
+        """Record the transaction outcomes in one log's committed batches, which must start at the first event."""
         exporter = EventExporter()
         for batch in batches:
             self._last_seq = max(self._last_seq, batch.last_seq)
@@ -190,11 +190,10 @@ class LoggedOutcomes:
                     self._events.setdefault(transaction, {})[event["type"]] = event["seq"]
 
     def contradicting(self, refusals: Iterable[SavedRefusal], *, are_all: bool) -> list[BrokenRule]:
-        """Return a violation for each refusal that the logs contradict.
+        """Return a violation for each refusal saved by a client that the logs contradict.
 
         A refusal missing from the logs is contradicted if its transaction was confirmed, or if these are all of the
-        cluster's logs (`are_all`). An id can be reused after its term closes (A10), so it may be both confirmed and
-        refused.
+        cluster's logs (`are_all`). An id can be reused after its term closes, so it may be both confirmed and refused.
         """
         broken = []
         for (faculty_id, transaction_id), status, event_type in refusals:

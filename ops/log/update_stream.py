@@ -21,8 +21,8 @@ PORTION_BATCHES: Final = 500
 class LogUpdate(NamedTuple):
     """An update with newly committed batches, in their stored encoding.
 
-    `end_seq` is the log's last committed event, and `is_all` is true if the batches reach it. `trouble` reports that
-    the log is missing or was replaced, until new batches arrive.
+    `end_seq` is the log's last committed event, and `is_all` is true if the batches include that event. `trouble`
+    reports that the log is missing or was replaced, until new batches arrive.
     """
 
     batches: tuple[bytes, ...]
@@ -32,7 +32,10 @@ class LogUpdate(NamedTuple):
 
 
 def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
-    """Yield the batches that follow `after`, then poll for more every POLL_S. Errors of `LogTailer` propagate."""
+    """Yield a log's committed batches that follow `after`, then poll for new ones every POLL_S seconds.
+
+    Errors of `LogTailer` propagate.
+    """
     notices: list[str] = []
     troubles = 0
     due_s = time.monotonic()

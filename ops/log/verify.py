@@ -119,7 +119,7 @@ def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Ite
 
 
 def _forged(found: CheckpointEvidence) -> Iterator[str]:
-    """Yield a message for each forged checkpoint."""
+    """Yield a message for each saved checkpoint whose signature does not match the key saved with it."""
     for path, saved in found.against.items():
         for item in filter(is_forged, saved):
             yield (
@@ -129,7 +129,7 @@ def _forged(found: CheckpointEvidence) -> Iterator[str]:
 
 
 def _unproven(log: EventLog, found: CheckpointEvidence, genuine: Held) -> Iterator[str]:
-    """Yield a message for each saved file that proves nothing about this log.
+    """Yield a message for each checkpoint file supplied by the user that proves nothing about this log.
 
     The reason given is that of the file's newest checkpoint that is not forged.
     """
@@ -155,10 +155,10 @@ def _unproven(log: EventLog, found: CheckpointEvidence, genuine: Held) -> Iterat
 
 
 def _history(log: EventLog, found: CheckpointEvidence, genuine: Held) -> tuple[list[str], list[str]]:
-    """Return (findings, damage) if the server's checkpoint file lacks checkpoints that other nodes still store.
+    """Check for a lost checkpoint file: the server has no checkpoints, but other nodes still store some it signed.
 
-    A missing file is a finding, because the file is created once and never removed. An empty file is only damage,
-    because a power failure can lose unflushed data.
+    Return two lists of messages: signs of tampering, and damage. A missing file suggests tampering, because the file is
+    created once and never removed. An empty file is only damage, because a power failure can lose unflushed data.
     """
     own = (log.identity.node, log.identity.incarnation)
     kept = [one for one in genuine if (one.checkpoint.node, one.checkpoint.incarnation) == own]
@@ -214,7 +214,7 @@ def _describe_divergence(agreed: Sequence[int], seq: int) -> str:
 
 
 def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
-    """Return a message if the log ends before an event that the server signed in an earlier data directory."""
+    """Return a message if the log lacks an event that the server signed before its data directory was recreated."""
     own, head_seq = log.identity, log.head().seq
     if (checkpoint.cluster_id, checkpoint.node) != (own.cluster_id, own.node) or checkpoint.seq <= head_seq:
         return None
