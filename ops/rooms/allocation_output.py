@@ -35,7 +35,7 @@ _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
 def print_allocations(history: RequestHistory, selected: AllocationFilter, output: str) -> None:
-    """Print the selected allocations. CSV and XLSX have CORRECTION_FIELDS only if the log has moved any room."""
+    """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
     allocations = selected.allocations(history)
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
@@ -46,7 +46,7 @@ def print_allocations(history: RequestHistory, selected: AllocationFilter, outpu
 
 
 def print_changes(changes: Iterable[AllocationChange], output: str) -> None:
-    """Print changes. Outside tables, each has the fields of its allocation followed by CHANGE_FIELDS."""
+    """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
     if output == TABLE:
         _print_table(list(map(_change_row, changes)), CHANGE_COLUMNS)
     else:
@@ -55,7 +55,7 @@ def print_changes(changes: Iterable[AllocationChange], output: str) -> None:
 
 
 def print_records(records: Iterable[dict[str, Any]], fields: Sequence[str], output: str) -> None:
-    """Print records whose TIME_FIELDS are µs since the Unix epoch. A spreadsheet gets dates instead."""
+    """Print records in the given format. Their timestamps (µs since the Unix epoch) become dates in a spreadsheet."""
     if output == XLSX:
         records = (
             {name: local(value) if name in TIME_FIELDS and value else value for name, value in record.items()}

@@ -31,7 +31,7 @@ def allocations(cluster: ClusterOptions, at: LogPoint | None, selected: Allocati
     """Show every confirmed allocation: which program has which rooms.
 
     DATA_DIR is a server's data directory, a copy of one, or a backup. Without it, the cluster's longest log on this
-    machine is read, whether or not its server is running. The log and the position reached are reported on stderr.
+    machine is read, whether or not its server is running. The log and the last event read are reported on stderr.
 
     With --all and --room, show the room's history: one row for each period in which a program had it. "confirmed" and
     its event are then the start of that period, which may be a move.

@@ -81,7 +81,7 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
 
 
 def _find(history: RequestHistory, what: str) -> Explanations:
-    """Find the transaction, room or program `what`. Raise CommandExit if there is none."""
+    """Explain the requests of the transaction, room or program named `what`. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
     stories = sorted(requests.with_id(what), reverse=True)
     about = None
@@ -102,7 +102,7 @@ def _find(history: RequestHistory, what: str) -> Explanations:
 
 
 def _state(history: RequestHistory, room: str, *, was_allocated: bool) -> str:
-    """Return a room's state in the open terms as a predicate, such as "is free"."""
+    """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
     campus, states = RoomStatusQuery(history), set[str]()
     tenants: dict[RoomOccupant, str] = {}
     for term in history.terms.values():

@@ -56,12 +56,12 @@ as_option = click.option(
 
 
 def keys_again(speaker: Principal) -> str:
-    """Return the `--as` option for a retry command, or an empty string for the default principal."""
+    """Return the `--as` option for a printed retry command, or "" if the sender is the default operator."""
     return "" if speaker == OPERATOR else f"--as {speaker}"
 
 
 class ReplyOptions(NamedTuple):
-    """Options for printing a reply: the retry command `again`, the cluster's option `where`, and the format."""
+    """How to print a reply: the command that retries the request, the `--dir` or `--config` option, and the format."""
 
     again: str
     where: str

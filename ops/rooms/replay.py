@@ -54,7 +54,7 @@ def replay(
     allocations as `aulario allocations` does.
 
     DATA_DIR is a server's data directory, a read-only copy of one, or a backup; no keys or configuration are needed.
-    The position reached and the state digest go to stderr. Snapshots are ignored.
+    The last event read and the state digest go to stderr. Snapshots are ignored.
 
     With --since, show the allocations that were added, moved, renamed, released or closed between the two points, with
     their rooms before and after. With --all, show every step in between instead of the net change.
@@ -98,7 +98,10 @@ def replay(
 
 
 def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> Generator[int, None, ReplayResult]:
-    """Replay the log. Yield the last verified event regularly, because a damaged file can kill this process."""
+    """Replay and verify the log, regularly yielding the sequence number of the last verified event.
+
+    A damaged file can kill this process, and the parent then reports how far the log is intact.
+    """
     gc.disable()  # the state only grows, so collections would rescan it for nothing
     with opened(source.data_dir) as log, progress("replaying events") as report:
         check_marker(source.data_dir, log)

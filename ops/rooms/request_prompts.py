@@ -21,7 +21,10 @@ def is_yes(question: str, *, default: bool = False) -> bool:
 
 
 def request_instead(asked: ProgramRequest, res: Res) -> ProgramRequest | None:
-    """Return the request to resend under a new id after a suspected mistake, or None if the result is final."""
+    """Handle a server's warning of a mistyped name or repeated request, asking the user if there is a terminal.
+
+    Return the request to send instead, under a new transaction id, or None if the result is final.
+    """
     if res.code not in (SIMILAR_NAME, REPEATED) or res.known is None:
         return None
     as_typed = asked._replace(checks=False, transaction_id=str(uuid4()))

@@ -107,7 +107,7 @@ def list_rooms(
 
 
 def _joined(rooms: Iterable[Room], single: Iterable[RoomState]) -> Iterator[RoomState]:
-    """Yield the state of each joined room, which is that of its first part that is not free."""
+    """Yield the state of each room made by joining smaller rooms: that of its first part that is not free, if any."""
     states = {state.room.id: state for state in single}
     for room in rooms:
         parts = [states[part] for part in room.parts]
@@ -115,7 +115,7 @@ def _joined(rooms: Iterable[Room], single: Iterable[RoomState]) -> Iterator[Room
 
 
 def _holders(state: RoomState, tenants: Mapping[str, Sequence[RoomOccupant]], hours: Hours) -> Iterable[int | None]:
-    """Return the distinct requests that occupy a room, ordered by meeting time, or a single None if there are none."""
+    """Return the distinct requests that occupy a room, ordered by meeting time, or just None if it has no occupant."""
     if state.request is not None and not hours:
         return (state.request,)
     there = {tenant for part in state.room.parts or (state.room.id,) for tenant in tenants.get(part, ())}

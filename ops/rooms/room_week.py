@@ -24,7 +24,7 @@ from projections.rooms.queries.timetable import Meeting, week_of
 
 
 def _optional_room(command: Command) -> Command:
-    """Add the argument ROOM, and let DATA_DIR be the only argument although it comes second."""
+    """Add the optional argument ROOM before DATA_DIR. A lone argument that names a log is taken as DATA_DIR."""
 
     def run(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:
         if room is not None and data_dir is None and is_standalone_log(Path(room)):

@@ -67,7 +67,7 @@ class AllocationFilter(NamedTuple):
         return self.faculty_id in (None, allocation.faculty_id) and self._has_program(allocation)
 
     def _has_program(self, allocation: Allocation) -> bool:
-        """Match the program by id or by name, ignoring case and accents."""
+        """Return whether an allocation belongs to the selected program, by id or by name ignoring case and accents."""
         if self.program is None or self.program == str(allocation.program_id):
             return True
         return plain(self.program) in {plain(name) for name in (allocation.program, allocation.asked_as) if name}

@@ -1,4 +1,4 @@
-"""Choose the term that a reading command shows, with or without a configuration."""
+"""Choose the academic term to show when a command that reads a log is not given `--term`."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ def config_of_log(cluster: ClusterOptions) -> ClusterConfig | None:
 
 
 def default_term(cluster: ClusterOptions, terms: Collection[str]) -> str:
-    """Return the configured term or, without a configuration, the log's only term. Otherwise ask for `--term`."""
+    """Return the configured term or, without a configuration, the log's only term.
+
+    Raise CommandExit if that is ambiguous.
+    """
     if (config := config_of_log(cluster)) is not None:
         return config.term
     if not terms:

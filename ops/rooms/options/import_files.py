@@ -25,7 +25,7 @@ _Read = TypeVar("_Read")
 
 
 def _kind(value: str) -> tuple[str, str]:
-    """Parse `TYPE=KIND`. Raise click.BadParameter."""
+    """Parse `--kind TYPE=KIND`, which classifies a file's room type as, say, a lab. Raise click.BadParameter."""
     type_name, _, kind = value.rpartition("=")
     if not type_name.strip() or kind not in (*KINDS, LEFT_OUT):
         raise click.BadParameter(f"{value!r} must be TYPE=KIND, with {', '.join(KINDS)} or {LEFT_OUT} for KIND")

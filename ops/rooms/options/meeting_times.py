@@ -23,7 +23,7 @@ def hours_typed(when: str | None, weeks: Weeks = 0) -> Hours:
 
 
 def weeks_typed(weeks: str | None) -> Weeks:
-    """Parse `--weeks` into a bit set. Return 0 if it is absent; raise UsageError if it is invalid."""
+    """Parse `--weeks` into a bit mask of term weeks. Return 0 if it is absent; raise UsageError if it is invalid."""
     if weeks is None:
         return 0
     try:

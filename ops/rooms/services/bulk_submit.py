@@ -47,7 +47,7 @@ SILENT_MAX: Final = 8
 
 
 class ImportTarget(NamedTuple):
-    """The target of an import: a cluster and a term."""
+    """The cluster and academic term to which imported requests are sent."""
 
     config: ClusterConfig
     cluster: ClusterOptions
@@ -155,7 +155,7 @@ class BulkSubmission:
 
     @property
     def _should_halt(self) -> bool:
-        """Whether to stop submitting, because of an unexpected result or too many missing ones."""
+        """Whether to stop submitting, because a result differs from the preview or too many requests are unanswered."""
         return self.takes_whole_week or self._unanswered >= SILENT_MAX or (self._waits and bool(self.others))
 
     def send(self, *, stops_on_signals: bool = True) -> None:
@@ -234,7 +234,7 @@ def _rooms_shown(result: Result | Res) -> tuple[object, ...]:
 
 
 def _is_unresolved(res: Res | None) -> bool:
-    """Return whether the request is unresolved, so that a retry could return a different result."""
+    """Return whether a request has no final result yet, so that a retry could change its outcome."""
     return res is None or res.status == UNKNOWN or (res.status == UNAVAILABLE and res.code != LIMIT_REACHED)
 
 
@@ -257,12 +257,15 @@ def rehearsed(
 
 
 def former_of(trials: Sequence[PreviewRow]) -> list[SupersededAllocation]:
-    """Return all earlier allocations that the import would supersede."""
+    """Return the existing allocations that the changed rows of an import would replace."""
     return list(chain.from_iterable(trial.former for trial in trials))
 
 
 def asks_to_replace(trials: Sequence[PreviewRow], *, yes: bool) -> bool:
-    """Ask whether changed rows replace their sections' rooms. Raise CommandExit with `yes` or without a terminal."""
+    """Ask whether a file's changed rows should replace the rooms that their course sections already have.
+
+    Raise CommandExit if the user cannot be asked, because `yes` is set or there is no terminal.
+    """
     changed = [trial for trial in trials if trial.former]
     for trial in changed:
         had = "; ".join(f"{in_a_row(one.rooms)} at {hours_in_short(one.hours)}" for one in trial.former)
@@ -282,7 +285,9 @@ def give_back(
     speaker_of: Callable[[int], Principal],
     reason: str = ROW_CHANGED,
 ) -> None:
-    """Release superseded allocations. `speaker_of` maps a faculty id to the principal to authenticate as.
+    """Release the allocations that an import replaces.
+
+    `speaker_of` maps a faculty id to the identity (principal) to authenticate as.
 
     Raise CommandExit if a release fails, or KeysError.
     """

@@ -49,14 +49,17 @@ def calendar_file(past: RequestHistory, meetings: Iterable[Meeting], first: date
 
 
 def _id(history: RequestHistory, meeting: Meeting) -> str:
-    """Return a permanent event id. It includes the request number, since a later term may reuse a transaction id."""
+    """Return a stable calendar event id.
+
+    It includes the request number, since a later term may reuse a transaction id.
+    """
     row = history.row_of(meeting.request)
     assert row is not None, "every meeting belongs to a request"
     return f"{history.transaction_id(row)}-{meeting.request}-{meeting.start}-{meeting.end}"
 
 
 def _times(together: Sequence[Meeting], first: date, last: date) -> Iterator[str]:
-    """Yield an event's date and recurrence lines, or nothing if it never occurs between `first` and `last`."""
+    """Yield a calendar event's date and recurrence lines, or nothing if it never occurs from `first` to `last`."""
     days = sorted({one.day for one in together if one.day is not None})
     if not days:
         yield f"DTSTART;VALUE=DATE:{first:%Y%m%d}"
@@ -93,7 +96,7 @@ def _text(value: str) -> str:
 
 
 def _folded(line: str) -> str:
-    """Fold a long line as RFC 5545 requires, with a line break and a space, without splitting a character."""
+    """Wrap a long iCalendar line as RFC 5545 requires, with a line break and a space, without splitting a character."""
     if len(line.encode()) <= LINE_BYTES_MAX:
         return line
     folded, size = "", 0
@@ -106,7 +109,7 @@ def _folded(line: str) -> str:
 
 
 def row_of(meeting: Meeting) -> Mapping[str, Any]:
-    """Return a meeting as a row with the keys in COLUMNS."""
+    """Return a class meeting as a table row with the keys in COLUMNS."""
     is_all_week = meeting.day is None
     return {
         "day": None if meeting.day is None else DAYS[meeting.day],
@@ -119,7 +122,7 @@ def row_of(meeting: Meeting) -> Mapping[str, Any]:
 
 
 def figures(use: Utilization) -> Sequence[float | None]:
-    """Return the values for the FIGURES columns, in hours per week and percent."""
+    """Return a utilization row's values (FIGURES): hours per week, and percentages of time used and seats filled."""
     filled = None if use.filled is None else _rounded(100 * use.filled)
     hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))
     return hours, used, _rounded(100 * use.share), filled, unknown
