@@ -48,7 +48,7 @@ class _ConfigOption(click.Option):
 
 
 class _NameType(click.types.StringParamType):
-    """A name parameter that composes accents, because some keyboards and file systems decompose them."""
+    """A name parameter that normalizes Unicode accents, because some keyboards and file systems decompose them."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
         return composed(super().convert(value, param, ctx))
@@ -155,9 +155,9 @@ def process_options(command: Command) -> Command:
 
 
 def _restart_on_failure(command: Command) -> Command:
-    """Wrap a command to exit with UNREACHABLE after a bug or system error, so that the process is restarted.
+    """Make a command exit with status 3 (UNREACHABLE) after a bug or system error, so that it is restarted.
 
-    REFUSED is reserved for failures that need an operator.
+    Status 1 (REFUSED) is reserved for failures that need an operator.
     """
 
     def run(*arguments: Any, **options: Any) -> Any:

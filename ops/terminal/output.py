@@ -38,7 +38,7 @@ FORMULA_BEGINS = ("=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20")
 
 
 def output_option(*formats: str) -> Callable[[Command], Command]:
-    """Return the `-o` option for these formats. The first is the default."""
+    """Return the click option `-o`, which selects one of these output formats. The first is the default."""
     guarded = " In csv, text that starts with = + - or @ is prefixed with an apostrophe." if CSV in formats else ""
     return click.option(
         "-o", "--output", type=click.Choice(formats), default=formats[0], show_default=True,
@@ -145,7 +145,7 @@ def _print_grid(
 
     @lru_cache(maxsize=CELLS_CACHED)  # most columns repeat a few values
     def padded(cell: str, width: int, can_fold: bool) -> Sequence[str]:
-        """Return the lines of a cell, each as wide as its column."""
+        """Return the lines of a table cell, wrapped or truncated to the column's width and padded with spaces."""
         if cell.isascii() and len(cell) <= width:
             return (cell.ljust(width),)
         pieces = (cell,) if cell_len(cell) <= width else _fit_cell(cell, width, can_fold)

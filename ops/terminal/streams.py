@@ -67,7 +67,7 @@ class _SignalSafeBuffer(io.BufferedWriter):
 
 
 def ready_streams() -> None:
-    """Replace stdout and stderr so that lost output raises StdoutWriteFailed and unencodable characters are escaped.
+    """Replace stdout and stderr with streams that escape unencodable characters and report failed writes to stdout.
 
     A closed standard descriptor is opened read-only on /dev/null; otherwise the next file opened would reuse it.
     """
@@ -100,10 +100,9 @@ def rest(seconds: float) -> None:
 
 @contextmanager
 def telling(outcome: str, exit_code: int = OK) -> Iterator[None]:
-    """Ensure that the user learns the `outcome` of a command even if the enclosed block cannot print it.
+    """Report a command's `outcome` on stderr if the enclosed block fails to write it to stdout.
 
-    If stdout fails, even with a broken pipe, `outcome` goes to stderr. The command then exits with `exit_code`, or with
-    UNREACHABLE if that is 0.
+    This includes a broken pipe. The command then exits with `exit_code`, or with UNREACHABLE if that is 0.
     """
     try:
         yield

@@ -16,7 +16,7 @@ _configured: ZoneInfo | None = None
 
 
 def show_times_in(zone: str | None) -> None:
-    """Set the zone for this process. None means this machine's zone."""
+    """Set the time zone in which this process displays times. None means this machine's zone."""
     global _configured
     _configured = None if zone is None else ZoneInfo(zone)
 
