@@ -27,7 +27,7 @@ _OWN_REASONS: Final = {
 
 
 def in_words(reason: ResultExplanation, language: str, *, is_page: bool = False) -> str:
-    """Describe a reason in `language`, one of `ops.text.translations.LANGUAGES`.
+    """Explain why a request got its result, in `language` (one of `ops.text.translations.LANGUAGES`).
 
     With `is_page`, return HTML markup that links to the other requests mentioned.
     """
@@ -99,7 +99,7 @@ def asked_in_words(say: Translations, classrooms: int, labs: int, fit: Requireme
 
 
 def rooms_in_words(say: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
-    """Describe a number of classrooms and labs. A zero count comes last, and is omitted unless `is_whole`."""
+    """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
     some, others = say("reason.classrooms", count=classrooms), say("reason.labs", count=labs)
     if not classrooms:
         some, others = others, some
@@ -140,13 +140,13 @@ def steps(story: RequestLifecycle, say: Translations) -> Iterator[LifecycleStep]
 
 
 def reason_in_words(ending: EndEvent, say: Translations) -> str:
-    """Return the reason for a release, or an empty string. Only Aulario's own reasons are translated."""
+    """Return why a request's rooms were released, or an empty string. Only Aulario's own reasons are translated."""
     reason = ending.reason or ""
     return say(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
 
 
 def actor_in_words(actor: str, say: Translations) -> str:
-    """Return the display name of an event's actor, such as `Operación (ana)`."""
+    """Return the display name of whoever caused an event, such as `Operación (ana)` for the operator ana."""
     kind, _, name = actor.partition(":")
     called = say(f"people.{kind}")
     return f"{called} ({name})" if name else called

@@ -29,7 +29,7 @@ def _ranges(rooms: Sequence[str], to: str) -> Iterator[str]:
 
 
 def _next(room: str) -> str:
-    """Return the id with its trailing number incremented, or unchanged if it does not end in a digit."""
+    """Return a room id with its trailing number incremented, or unchanged if it does not end in a digit."""
     stem = room.rstrip("0123456789")
     digits = room[len(stem) :]
     return f"{stem}{int(digits) + 1:0{len(digits)}}" if digits.isascii() and digits else room
