@@ -1,4 +1,4 @@
-"""Web sessions, and the principals that each signed-in person may act as.
+"""Web sessions, and the identities (principals, such as `faculty:1`) that each signed-in person may act as.
 
     web/key.toml       the secret that signs cookies
     web/acts.jsonl     audit trail of people's actions; the event log records only keys
@@ -52,7 +52,10 @@ class SignedInUser(NamedTuple):
     name: str | None = None
 
     def may_be(self, wanted: Principal) -> bool:
-        """Return whether this person may act as `wanted`. A key for all programs of a faculty covers each of them."""
+        """Return whether this person may act as the identity `wanted`.
+
+        A faculty-wide program key covers each program.
+        """
         faculty_id = wanted.name.partition("/")[0]
         return wanted in self.speaks_as or (
             wanted.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.speaks_as
@@ -121,9 +124,10 @@ class UserSessions:
             os.close(descriptor)
 
     def own_key(self, alone: str) -> tuple[Principal, str]:
-        """Return the principal and key fingerprint for a new session: the first allowed key, or that of `alone`.
+        """Return the owner and fingerprint of the key that a new session is tied to.
 
-        Raises KeysError if there is none.
+        This is the first allowed key on this host or, if `alone` names an owner, that owner's key. Raises KeysError if
+        there is none.
         """
         candidates = [who for who in self._local_principals() if alone in ("", str(who))]
         if candidates and self._config.security != CURVE:
@@ -142,8 +146,7 @@ class UserSessions:
         return (allowed_directory(self._config.keys) / f"{file_name(owner)}.{fingerprint}.toml").exists()
 
     def _local_principals(self) -> tuple[Principal, ...]:
-        """Return the principals that have an allowed key on this host, or all principals if the cluster uses no keys.
-        """
+        """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys."""
         if self._config.security != CURVE:
             ids = [entry.id for entry in self._config.faculties]
             people = Principal("operator", "local"), Principal("auditor", "local")

@@ -64,7 +64,7 @@ class LiveUpdateHub:
 
     @property
     def place(self) -> str:
-        """The cursor for a page rendered from the current state."""
+        """The position in the update stream from which a page rendered now should receive updates."""
         return f"{self._run_id}-{self._next}"
 
     def publish(self, change: Mapping[str, object]) -> None:
@@ -122,14 +122,14 @@ class LiveUpdateHub:
 
 
 def shown(freshness: Freshness) -> Mapping[str, object]:
-    """Convert a Freshness to the `state` object used in templates and frames."""
+    """Convert a `Freshness` (how current the data is) to the `state` object used in templates and live updates."""
     known_us = time.time_ns() // 1_000 if freshness.known_us is None else freshness.known_us
     read = None if freshness.read is None else int(100 * freshness.read)
     return {"is": freshness.state, "clock": clock(known_us), "read": read, "warnings": freshness.warnings}
 
 
 def _collapse(pending: Mapping[str, Mapping[str, object]]) -> list[Mapping[str, object]]:
-    """Return the changes, collapsing each kind that has more than CHANGES_MAX into a single `many` marker."""
+    """Return the changes, replacing those of one subject type with a single `many` entry if they exceed CHANGES_MAX."""
     kinds: dict[str, list[Mapping[str, object]]] = {}
     for about, change in pending.items():
         kinds.setdefault(about.partition("/")[0], []).append(change)

@@ -77,7 +77,7 @@ class SiteContext:
         object.__setattr__(self, "templates", _templates(self.parts))
 
     def freshness(self) -> Freshness:
-        """Return the freshness of the most outdated application, with the warnings of all applications."""
+        """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
         states = [part.freshness() for part in self.parts if part.freshness is not None]
         worst = min(states, key=lambda freshness: _WORST_FIRST.index(freshness.state), default=LIVE)
         return worst._replace(warnings=tuple(warning for state in states for warning in state.warnings))
@@ -180,7 +180,7 @@ async def _redirect_home(request: Request) -> Response:
 
 
 async def _live(websocket: WebSocket) -> None:
-    """Stream live updates to a page, starting after the cursor in its `from` query parameter."""
+    """Stream live updates to a page, resuming from the stream position in its `from` query parameter."""
     site: SiteContext = websocket.app.state.site
     person = person_of(websocket)
     await websocket.accept()

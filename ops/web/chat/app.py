@@ -40,7 +40,7 @@ def part(shared: SharedChatState) -> WebApp:
     stored: MessageHistoryReader
 
     def signed_in(connection: HTTPConnection) -> Principal | None:
-        """Return the principal authenticated for this page by the university's proxy or a session cookie, if any."""
+        """Return the person authenticated for this chat page by the university's proxy or a session cookie, if any."""
         name = connection.path_params["name"]
         by_proxy = next((who for who in people.of_university(person_of(connection)) if who.name == name), None)
         return by_proxy or people.with_session(name, connection.cookies.get(_cookie_name(connection), ""))

@@ -36,7 +36,7 @@ class ChatUserSessions:
         self._fingerprints: dict[Principal, str] = {}
 
     def everyone(self) -> Sequence[Principal]:
-        """Return all participants except the announcer, sorted by name. Raises OSError."""
+        """Return all participants except the room announcement bot, sorted by name. Raises OSError."""
         found = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
         return sorted((who for who in found if who and who.kind in PERSONS), key=lambda who: (plain(who.name), who))
 
@@ -58,7 +58,7 @@ class ChatUserSessions:
         return cookie
 
     def with_session(self, name: str, cookie: str) -> Principal | None:
-        """Return a cookie's principal if it is valid for the page of `name` and its key is still allowed."""
+        """Return the person that a session cookie identifies, if it is for `name`'s page and their key is allowed."""
         try:
             text, fingerprint = self._signer.loads(cookie, max_age=SESSION_S)
         except (BadData, ValueError, TypeError):
@@ -68,7 +68,7 @@ class ChatUserSessions:
         return owner if is_same else None
 
     def of_university(self, person: SignedInUser | None) -> Sequence[Principal]:
-        """Return the chat principals of a person authenticated by the university's proxy.
+        """Return the chat identities (principals) of a person authenticated by the university's proxy.
 
         These are the principals listed in the configuration, or else the user with the same name.
         """

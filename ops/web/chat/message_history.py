@@ -1,4 +1,4 @@
-"""Read message history from the stores for chat pages."""
+"""Read message history for chat pages from the chat's message stores."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ AGAIN_S: Final = 0.3
 
 
 class MessageHistoryReader:
-    """Reader of stored messages, shared by all pages."""
+    """Read stored chat messages. One instance is shared by all pages."""
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:
         self._config, self._sockets = config, sockets
@@ -56,7 +56,7 @@ class MessageHistoryReader:
         return found
 
     async def _read(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
-        """Make one attempt to read the messages. Raises RequestFailed or KeysError."""
+        """Make one attempt to read a group's messages from the stores. Raises RequestFailed or KeysError."""
         storage, last = self._storage(), max(numbers)
         found: list[MessageRecord] = []
         after: int | None = min(numbers) - 1

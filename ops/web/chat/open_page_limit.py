@@ -14,7 +14,7 @@ KEPT_S: Final = 60.0
 
 
 class OpenPageLimiter:
-    """Count open pages per person. At PAGES_MAX, new people are refused, but those already connected are not."""
+    """Count open chat pages per person. Once PAGES_MAX are open, only people already connected may open more."""
 
     def __init__(self) -> None:
         self._pages = Counter[Principal]()

@@ -28,7 +28,7 @@ AT_ONCE: Final = 6
 
 
 class ScheduleLine(NamedTuple):
-    """One schedule line: times, rooms and section (`group`). `times` and `group` may be empty."""
+    """One schedule line: times, rooms and course section (`group`). `times` and `group` may be empty."""
 
     times: str
     rooms: str
@@ -51,7 +51,7 @@ class ProgramSchedule(NamedTuple):
 
 
 class ProgramScheduleCache:
-    """Cache every program's schedule, computed from the read model of `follower` without querying a server."""
+    """Cache every program's schedule, computed from the local logs without querying a server."""
 
     def __init__(self, follower: LogFollower, plans: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
@@ -106,9 +106,10 @@ class ProgramScheduleCache:
 
 
 def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Translations) -> Iterator[ScheduleDay]:
-    """Yield the days of the week that starts at `minute` today.
+    """Yield a schedule for the next seven days, starting today at `minute` (minutes since midnight).
 
-    Rooms held all week follow the rest of today. Classes that have already ended today come last, as next week's.
+    Rooms held all week are listed after today's remaining classes. Classes that have already ended today come last, as
+    next week's.
     """
     by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
     for meeting in meetings:
@@ -129,7 +130,7 @@ def _heading(today: date, ahead: int | None, say: Translations) -> str:
 
 
 def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
-    """Split the days into the first AT_ONCE lines and the rest."""
+    """Split a schedule into its first AT_ONCE lines, which are shown immediately, and the collapsed remainder."""
     first, others, left = [], [], AT_ONCE
     for name, lines in days:
         count = max(0, left - 1)

@@ -1,4 +1,4 @@
-"""Announce room changes in the chat: allocations to each program's group, and closed terms to `Avisos`.
+"""Announce room changes in the chat: allocations to each program's group, and closed terms to the notices group.
 
 The announcer uses the web server's read model and never queries a rooms server. It saves the last announced event in a
 file, so that a web server restart or a chat outage does not repeat announcements.
@@ -98,7 +98,7 @@ class RoomAnnouncer:
             await operator.close()
 
     async def _connect(self, sockets: Sockets) -> tuple[User, RpcClient]:
-        """Return the announcer's client and an operator client, which creates groups for new programs.
+        """Return two chat clients: one that posts announcements, and an operator that creates groups for new programs.
 
         Waits until their keys exist, because the chat may still be being set up.
         """
@@ -120,7 +120,7 @@ class RoomAnnouncer:
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 
     async def _announce(self, event: LogEvent, sender: User, operator: RpcClient) -> None:
-        """Send an event's messages, retrying each after transient failures."""
+        """Post the chat announcements for a log event, retrying each after transient failures."""
         for group, text in self._translated(event).items():
             await self._send(group, text, sender, operator)
 
@@ -133,7 +133,7 @@ class RoomAnnouncer:
             await asyncio.sleep(0)
 
     def _translated(self, event: LogEvent) -> Mapping[str, str]:
-        """Return an event's messages by group in the default language, and cache their translations."""
+        """Return an event's announcements by chat group in the default language, and cache their translations."""
         every = {language: self._messages(event, texts_of(language)) for language in LANGUAGES}
         for group in every[LANGUAGES[0]]:
             for lines in zip(*(messages[group].split("\n") for messages in every.values()), strict=True):
@@ -203,7 +203,7 @@ class RoomAnnouncer:
         return messages
 
     def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
-        """Join `lines` into a message, with the reason if there is one and the term unless it is the current one."""
+        """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
         before = [] if term == self._plans.usual else [say("chat.told.term", term=term)]
         return "\n".join([*before, *lines, *([say("chat.told.reason", reason=reason)] if reason else [])])
 
@@ -213,6 +213,6 @@ class RoomAnnouncer:
 
 
 def _section_names(program: str, groups: Sequence[str]) -> str:
-    """Format section names for students, such as `Álgebra 01`. Names without a word are prefixed with the program."""
+    """Format course section names for students. A bare number such as `01` is prefixed with the program's name."""
     names = ", ".join(filter(None, groups))
     return names if _WORD.search(names) else f"{program} {names}".rstrip()

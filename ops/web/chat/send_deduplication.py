@@ -25,8 +25,9 @@ class SendDeduplicator:
         self._attempts: OrderedDict[Name, asyncio.Task[int]] = OrderedDict()
 
     async def send(self, writer: User | Advertiser, name: Name, group: str, text: str) -> int:
-        """Send a message at most once per `name`, and return how many screens received it. Raises DeliveryUnknown or
-        Failed.
+        """Send a message at most once per message id (`name`), and return how many connected clients received it.
+
+        Raises DeliveryUnknown or Failed.
         """
         attempt = self._attempts.get(name)
         if attempt is None or (attempt.done() and attempt.exception() is not None):

@@ -73,7 +73,7 @@ class WebSocketSession:
         stored: MessageHistoryReader,
         say: Translations,
     ) -> None:
-        """Create the chat client for the role of `who`. Raises KeysError."""
+        """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
         self._stored = stored
         self._websocket, self._who, self._shared, self._say = websocket, who, shared, say
         self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
@@ -154,7 +154,7 @@ class WebSocketSession:
         return {**fields, "text": text, "clock": moment(fields["at_us"])[:-3]}
 
     async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
-        """Return a MISSED frame per group, with the missed messages and how many of them others wrote.
+        """Return one WebSocket frame per group with the messages that the user missed, and how many others wrote.
 
         Later frames wait for these, so that if the page closes first, the same messages are reported again.
         """
@@ -171,7 +171,10 @@ class WebSocketSession:
         ]
 
     async def _history(self, group: str) -> Sequence[Frame]:
-        """Return a group's recent messages, or only the person's own if they may not read it. Raises RequestFailed."""
+        """Return a group's recent messages, or only the person's own if they may not read the group.
+
+        Raises RequestFailed.
+        """
         is_reader = isinstance(self._person, Censor) or group in self._own_groups
         records = await self._stored.latest(group)
         return [self._message_of(record) for record in records if is_reader or record.author == str(self._who)]
@@ -187,7 +190,7 @@ class WebSocketSession:
         return sorted(groups, key=lambda group: (not self._shared.rooms.is_program(group), plain(group)))
 
     def _show_rooms(self) -> None:
-        """Push the rooms of the displayed group's program if they have changed."""
+        """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""
         rooms = self._shared.rooms.of(self._group, self._say)
         if rooms is not None and rooms != self._rooms:
             self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})

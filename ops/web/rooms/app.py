@@ -33,7 +33,7 @@ from ops.web.server import NavigationEntry, WebApp
 
 
 def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
-    """Build the rooms pages for the cluster in `directory`. The follower runs for as long as they are served."""
+    """Build the rooms pages for the cluster in `directory`. They follow its logs for as long as they are served."""
     plans, proofs, acts = RoomMapBuilder(follower, config), LogVerifier(config), CommandSender(config, follower)
     uploads: Uploads[ImportJob] = Uploads()
 
@@ -78,7 +78,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
 
 
 def _freshness(follower: LogFollower) -> live_updates.Freshness:
-    """Convert the follower's status to the staleness indicator that all pages show."""
+    """Convert the log follower's status to the staleness indicator that all pages show."""
     known = follower.freshness()
     warnings = () if known.differ_at_seq is None else ("follower.differ",)
     if known.is_live:

@@ -46,13 +46,13 @@ def operator_of(person: SignedInUser | None) -> Principal | None:
 
 
 def corrections_of(person: SignedInUser | None, cell: RoomCell) -> Sequence[str]:
-    """Return the kinds of correction that the user may apply to a room."""
+    """Return the corrections (move, swap, close, reopen) that the user may apply to a room."""
     possible = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
     return () if operator_of(person) is None else possible.get(cell.state, ())
 
 
 def speaker_for(person: SignedInUser | None, story: RequestLifecycle) -> Principal | None:
-    """Return the principal as which the user may release a request's rooms: an operator, its faculty, or None."""
+    """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(story.faculty_id)
     if story.result != CONFIRMED or person is None:
         return None
@@ -117,7 +117,10 @@ class CommandSender:
     async def decide(
         self, faculty_id: int, request: Reserve | Answer, begun: Callable[[], None]
     ) -> Proposal | RegistrarAnswer | None:
-        """Send a faculty's SOL or ACK to the servers, and return the reply or None, like `ask`."""
+        """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty.
+
+        Return the reply, or None if it is not known yet.
+        """
 
         def act(sockets: Context) -> Proposal | RegistrarAnswer | None:
             servers = {server.name: server.requests for server in self._config.servers}

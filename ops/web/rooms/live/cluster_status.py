@@ -36,8 +36,8 @@ class ClusterStatusCache:
 class ClusterStatus(NamedTuple):
     """The status of the cluster's processes.
 
-    `answers` is the result of `ops.cluster.status_polling`. `seen_us` maps each process label to the time of its last
-    response.
+    `answers` holds their responses (see `ops.cluster.status_polling`). `seen_us` maps each process label to the time of
+    its last response.
     """
 
     answers: Mapping[str, Any]

@@ -120,7 +120,7 @@ class LogFollower:
             await asyncio.to_thread(thread.join)
 
     async def reads(self, seq: int) -> None:
-        """Wait up to READ_WITHIN_S for event `seq` to be applied."""
+        """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
         with suppress(TimeoutError):
             async with asyncio.timeout(READ_WITHIN_S):
                 while self.chronicle.seq < seq:

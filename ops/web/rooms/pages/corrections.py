@@ -51,7 +51,7 @@ Tenants: TypeAlias = Mapping[str, Sequence[RoomOccupant]]
 
 
 def groups_in(tenants: Tenants) -> Mapping[str, Sequence[int]]:
-    """Return the numbers of the confirmed requests for each room that is shared by the hour."""
+    """Return, for each room that is booked by the hour, the numbers of its confirmed requests."""
     groups = {
         room: [tenant.request for tenant in occupants if tenant.hours and not tenant.waits]
         for room, occupants in tenants.items()
@@ -95,9 +95,10 @@ def routes(follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender) ->
         return {name: note for name, note in notes.items() if note}
 
     def offered(plan: RoomMap, act: str, chosen: Sequence[str], who: Sequence[RequestLifecycle]) -> Mapping[str, str]:
-        """Return the selectable rooms, mapped to the programs that occupy them if the correction is a swap.
+        """Return the rooms that the user can choose for a correction, each with its occupants' names if it is a swap.
 
-        A swap offers only rooms of the same kind, and omits those occupied by the same programs and sections.
+        A swap offers only rooms of the same kind (classroom or lab), and omits those occupied by the same programs and
+        sections.
         """
         cells = [cell for cell in plan.cells if cell.state in CHOICES[act]]
         if act != SWAP:

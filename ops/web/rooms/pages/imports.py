@@ -56,7 +56,7 @@ PATH: Final = "/pedir/lista"
 
 
 class SectionRow(NamedTuple):
-    """A table row for one section.
+    """A table row for one course section.
 
     `gets` lists its rooms, and is None if it has none or is still pending; `why` explains a refusal. `instead` lists
     the preferred rooms if it got none of them, and is empty if it got one.
@@ -92,7 +92,10 @@ def section_row(
     is_known: bool,
     request: int | None,
 ) -> SectionRow:
-    """Build the table row for a section. `rooms` holds all room ids, to tell preferred rooms from other labels."""
+    """Build the table row for a course section.
+
+    `rooms` holds all room ids, to distinguish preferences for a specific room from those for a feature or building.
+    """
     fit = wish.fit or ANY
     gets = why = instead = None
     if result is not None and result.status == ACCEPTED:
@@ -119,7 +122,7 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
 
 
 def former_in_words(former: Sequence[SupersededAllocation], say: Translations) -> str:
-    """Describe the rooms and times that a section has now, which its changed row may replace."""
+    """Describe the rooms and times that a course section has now, which the import may replace."""
     return "; ".join(
         f"{shortened(tuple(allocation.rooms), TO)} {unbroken(hours_in_words(allocation.hours, say))}"
         for allocation in former
@@ -299,12 +302,12 @@ def _day(text: str) -> date | None:
 
 
 def _speaker(person: SignedInUser, faculty_id: int) -> Principal:
-    """Return the principal as which the user releases a faculty's rooms."""
+    """Return the identity used to release a faculty's rooms: the user's operator if they have one, else the faculty."""
     return operator_of(person) or principals.faculty(faculty_id)
 
 
 def _send(listed: ImportJob, sending: BulkSubmission, before: Callable[[], None]) -> None:
-    """Call `before`, then send the requests, recording any error. Runs in its own thread."""
+    """Submit an import's requests in a background thread, after calling `before`. Errors are stored in the job."""
     try:
         before()
         sending.send(stops_on_signals=False)

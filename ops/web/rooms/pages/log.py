@@ -82,7 +82,7 @@ def routes(follower: LogFollower, plans: RoomMapBuilder, proofs: LogVerifier) ->
         )  # fmt: skip
 
     async def moves(request: Request) -> Response:
-        """Download the old and new room of each request that a correction moved."""
+        """Serve a download that lists the old and new room of each request that a correction moved."""
         say = texts_in(request)
         seq = _event_number(request.query_params.get("evento", ""), follower.chronicle.seq, say)
         stories = [

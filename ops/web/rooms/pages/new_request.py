@@ -190,7 +190,7 @@ def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
 
 
 def _format_hours(hours: Hours) -> str:
-    """Format meeting times for the form field `entendido`."""
+    """Format meeting times for the form field that records how the typed times were understood (`entendido`)."""
     return ", ".join(hour_texts(hours))
 
 
@@ -204,7 +204,7 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
 
 
 def _fit(values: Mapping[str, str], hours: Hours) -> Requirements | None:
-    """Build the requirements from the form, or return None if there are none."""
+    """Build the room requirements from the request form, or return None if there are none."""
     seats, (needs, wishes) = int(values["puestos"] or 0), (tuple(labels_in(values[name])) for name in FIT[1:])
     fit = Requirements(seats, needs, wishes, hours, composed(values["grupo"]), (_weeks(values) or 0) if hours else 0)
     return None if fit == ANY else fit
@@ -215,7 +215,7 @@ def _is_count(text: str, most: int) -> bool:
 
 
 def _labels(plan: RoomMap) -> Sequence[str]:
-    """Return the labels that a request can use, including building names."""
+    """Return the room attributes (labels) that a request can require or prefer, including building names."""
     return sorted({label for cell in plan.cells for label in (cell.room.building, *cell.room.labels)})
 
 

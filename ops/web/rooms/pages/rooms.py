@@ -57,7 +57,7 @@ class RoomDetail(NamedTuple):
 
     @property
     def time(self) -> str:
-        """`minutes`, formatted as hours and minutes."""
+        """The time per week for which the room is booked, formatted as hours and minutes."""
         return duration_in_words(self.minutes)
 
 

@@ -49,7 +49,7 @@ class TermRow(NamedTuple):
 
 
 class CatalogUpload(NamedTuple):
-    """An uploaded room list for a term. `transaction_id` identifies the ABR that will apply it."""
+    """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it."""
 
     term: str
     name: str

@@ -37,7 +37,7 @@ def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the utilization page and its downloads."""
 
     def uses(plan: RoomMap, typed: TimeInput) -> UtilizationQuery | None:
-        """Return the utilization query for the term, or None if it has not been opened yet."""
+        """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
         return UtilizationQuery(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
 
     async def shares(request: Request) -> Response:
@@ -76,7 +76,7 @@ def _heads(say: Translations) -> Sequence[str]:
 
 
 def _shares(uses: UtilizationQuery) -> Sequence[Sequence[str | int]]:
-    """Count each faculty's rooms, in total and by kind, with the largest total first."""
+    """Count each faculty's rooms, in total and by room type, with the largest total first."""
     rooms = {(stay.faculty, stay.room.id, _kind(stay)) for stay in uses.stays if stay.faculty is not None}
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
     for faculty, _, kind in rooms:

@@ -64,7 +64,7 @@ class WeekTimetable(NamedTuple):
 
     @property
     def time(self) -> str:
-        """`minutes`, formatted as hours and minutes."""
+        """The time per week that the meetings occupy, formatted as hours and minutes."""
         return duration_in_words(self.minutes)
 
 

@@ -72,7 +72,7 @@ def in_words(reason: str | None, say: Translations) -> str:
 
 
 def _legacy_values(match: re.Match[str]) -> ReasonValues:
-    """Return the values that a current server would have sent with the matched text."""
+    """Extract a refusal's values from an older server's English text, in the form that a current server sends."""
     values: dict[str, Any] = match.groupdict()
     for name in values.keys() & {"hours", "weeks", "labels"}:
         values[name] = values[name].split(", ") if values[name] else []
@@ -82,7 +82,7 @@ def _legacy_values(match: re.Match[str]) -> ReasonValues:
 
 
 def _translate(code: str, values: ReasonValues, say: Translations) -> str:
-    """Return the message for a reason code, or "" if the code is unknown or its values are unusable."""
+    """Translate a refusal's reason code. Return "" if the code is unknown or its values are unusable."""
     match code, values:
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
             return say("details.no_other", program=program, room=room)
@@ -111,7 +111,7 @@ def refused_at(here: str, answer: Res | None, say: Translations) -> Response:
 
 
 def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
-    """Return a translated message for each note or error."""
+    """Return a translated message for each note or error found in an imported file."""
     return [_translate_diagnostic(remark, say) for remark in remarks]
 
 
@@ -181,7 +181,7 @@ def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
 
 
 def who(actor: str, follower: LogFollower, say: Translations) -> str:
-    """Return the display name of an event's actor: a faculty, an operator or the cluster."""
+    """Return the display name of whoever caused an event: a faculty, an operator or the cluster itself."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":
         return follower.chronicle.faculties[int(name)]

@@ -55,7 +55,10 @@ class RoomCell(NamedTuple):
 
     @property
     def shown_state(self) -> str:
-        """The state to display, which may also be MOBILE or THEN."""
+        """The room's state for display.
+
+        It may also be MOBILE (a classroom used as a lab) or THEN (booked by the hour at the searched times).
+        """
         if self.state == SHARED and self.request is not None:
             return THEN
         return MOBILE if self.is_mobile and self.state == TAKEN else self.state
@@ -81,7 +84,7 @@ class RoomMap(NamedTuple):
     hours: Hours = ()
 
     def counts(self) -> Mapping[str, int]:
-        """Count the rooms in each state, including MOBILE."""
+        """Count the rooms in each state, and under MOBILE the classrooms used as labs."""
         counts = Counter(cell.state for cell in self.cells)
         counts[MOBILE] = sum(cell.is_mobile for cell in self.cells)
         return counts
@@ -193,7 +196,7 @@ class LabeledRoom(NamedTuple):
 
 
 class RoomFilter(NamedTuple):
-    """A room search: text in the title or building name, minimum capacity, and state (including MOBILE).
+    """A room search: text in the title or building name, minimum capacity, and state.
 
     `when` holds the meeting times as typed.
     """
@@ -229,7 +232,7 @@ class MapBuilding(NamedTuple):
 
 
 def drawn(plan: RoomMap, say: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
-    """Group a map's rooms by building for the `drawing` macro in rooms/macros.html, and apply the search.
+    """Group a room map's rooms by building and apply the search, ready for the template rooms/macros.html.
 
     campus.js applies the same search rules while the user types.
     """
@@ -264,7 +267,7 @@ def summary(plan: RoomMap, say: Translations) -> Markup:
 
 
 def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Markup:
-    """Build the headline from room counts keyed by state and kind."""
+    """Build the room map's headline from the room counts by state and room type."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
     held = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
     rooms = rooms_in_words(say, classrooms, labs, is_whole=classrooms + labs > 1)

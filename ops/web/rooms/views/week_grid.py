@@ -16,7 +16,7 @@ ASKED_MINUTES: Final = 60
 
 
 class GridBlock(NamedTuple):
-    """A section of a column from `start` to `end`, in minutes since midnight.
+    """A block of a timetable column from `start` to `end`, in minutes since midnight.
 
     It is a meeting, a free period, or several overlapping meetings side by side in `lanes`.
     """
@@ -43,7 +43,7 @@ class GridBlock(NamedTuple):
 
     @property
     def is_long(self) -> bool:
-        """Whether the block is long enough to get a link for requesting the room."""
+        """Whether a free period is long enough to show a link for requesting the room."""
         return self.end - self.start >= ASKED_MINUTES
 
 
@@ -71,7 +71,7 @@ def lasting(minutes: int) -> str:
 
 
 def hours_drawn(opening: TimetableExtent | None) -> TimetableExtent:
-    """Return the range that the grid covers: at least USUAL, and starting on a full hour."""
+    """Return the hours and days that the timetable grid covers: at least 8:00–18:00 on weekdays, from a full hour."""
     first, last, days = opening or USUAL
     return TimetableExtent(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
