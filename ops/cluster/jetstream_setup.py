@@ -79,10 +79,12 @@ def fill(directory: Path) -> None:
     """
     config = config_in_force(directory.absolute())
     if config.engine is None:
-        raise ConfigError("engine", "is missing: this cluster stores its log on its servers, not in an engine")
+        raise ConfigError("engine", "this cluster does not store its log in JetStream; add an [engine] section first")
     for server in observe(config)["servers"]:
         if server["in_sync"] and ENGINE.node not in server["in_sync"]:
-            raise CommandExit(f"server {server['name']} still runs without the engine: stop the whole cluster", REFUSED)
+            raise CommandExit(
+                f"server {server['name']} is still running without JetStream: stop the whole cluster first", REFUSED
+            )
     present, added = fill_stream(config, config.engine)
     click.echo(f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added} added")
 
@@ -100,7 +102,7 @@ def serve(directory: Path, parent: int | None) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     if not is_on_trial(config):
-        raise ConfigError("engine", "does not point to a NATS server created by `aulario up --engine`")
+        raise ConfigError("engine", "this command requires a cluster created by `aulario up --engine`")
     if parent is not None:
         die_with_parent(parent)
     data = directory / "nats"

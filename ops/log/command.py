@@ -162,7 +162,9 @@ def _between(
     with opened(data_dir) as log:
         commit_seq = log.commit_seq()
         if last_seq is not None and last_seq > commit_seq:
-            raise CommandExit(f"{data_dir} is committed up to seq {commit_seq}; {last_seq} is not there yet", USAGE)
+            raise CommandExit(
+                f"there is no event {last_seq}: the log in {data_dir} is committed up to seq {commit_seq}", USAGE
+            )
         number = None if last_seq is None else last_seq - first_seq + 1
         events = islice(_events(EventExporter(), committed(log), first_seq, convert), number)
         while chunk := tuple(islice(events, PORTION_EVENTS)):

@@ -64,7 +64,7 @@ def _refuse_lost(path: Path) -> None:
     if backup_containing(path) is not None:
         raise LogMissing(f"there is no log in {path}: the backup is incomplete")
     if server_of(path, config_beside(path)) is not None:
-        raise LogMissing(f"there is no log in {path}, the data directory of a server")
+        raise LogMissing(f"there is no log in {path}: the log of this server was lost or never created")
 
 
 LOG_DIRECTORY = LogDirectory()

@@ -35,7 +35,7 @@ def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str
         elif found.notes:
             click.echo(f"`aulario room check` shows {count(len(found.notes), 'note')} on how the file was read")
     if found.catalog is None:
-        raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}, and nothing was started", REFUSED)
+        raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}; the cluster was not started", REFUSED)
     return found
 
 

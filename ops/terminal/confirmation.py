@@ -21,4 +21,4 @@ def confirmed(question: str, yes: bool) -> None:
     if not sys.stdin.isatty():
         raise click.UsageError("cannot ask for confirmation without a terminal: add --yes")
     if not click.confirm(question, err=True):
-        raise CommandExit("nothing was done", REFUSED)
+        raise CommandExit("canceled; nothing was changed", REFUSED)

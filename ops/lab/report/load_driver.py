@@ -75,7 +75,7 @@ class LoadDriver:
         """Return the status of the primary, or raise `CommandExit` if there is none."""
         active = [server for server in observe(self.config)["servers"] if server["active"]]
         if not active:
-            raise CommandExit("no server is active", UNREACHABLE)
+            raise CommandExit("the cluster has no primary server", UNREACHABLE)
         return dict(active[0])
 
     def kill(self, server: dict[str, Any], number: signal.Signals = signal.SIGKILL) -> None:

@@ -159,7 +159,7 @@ def test_a_list_with_a_problem_starts_nothing(tmp_path: Path) -> None:
     refused = aulario("up", "--dir", tmp_path / "c", "--rooms", rooms)
     problem = "PROBLEM  line 2: seats must be a number from 0 to 10000, not 'viele'\n"
     assert (refused.returncode, refused.stdout.endswith(problem), (tmp_path / "c").exists()) == (1, True, False)
-    assert refused.stderr == f"Error: {rooms}: 1 problem, and nothing was started\n"
+    assert refused.stderr == f"Error: {rooms}: 1 problem; the cluster was not started\n"
 
 
 def test_the_next_start_is_the_cluster_that_the_first_one_was_asked_for(tmp_path: Path) -> None:

@@ -151,7 +151,7 @@ def test_a_server_of_the_cluster_without_its_log_is_no_wrong_usage(history: Path
     for command in (("log", "verify", own), ("log", "tail", own), ("audit", "check", own)):
         missing = aulario(*command)
         assert (missing.returncode, missing.stderr) == (
-            4, f"Error: there is no log in {own}, the data directory of a server\n",
+            4, f"Error: there is no log in {own}: the log of this server was lost or never created\n",
         )  # fmt: skip
     shutil.rmtree(own)
     checked = aulario("audit", "check", "--dir", history)

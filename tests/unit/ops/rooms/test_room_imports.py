@@ -124,7 +124,7 @@ def test_a_term_gets_no_rooms_before_the_question_is_answered(history: Path) -> 
     asked = opened(history, "2026-1", ROWS, b"n\n")
     assert (asked.returncode, "Taller" in asked.stdout) == (1, True)
     assert asked.stderr.startswith("Give term 2026-1 these 2 rooms? [y/N]: ")
-    assert asked.stderr.endswith("Error: nothing was done\n")
+    assert asked.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
 def test_who_would_lose_sample_rooms_is_told_first(history: Path) -> None:
@@ -148,7 +148,7 @@ def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) ->
     both = opened(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
     question = "Were these 2 allocated rooms renamed as shown?"
     assert both.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
-    assert both.stderr.endswith("Error: nothing was done\n")
+    assert both.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
 def written(history: Path, *command: object, **environ: str) -> bytes:
