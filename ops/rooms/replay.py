@@ -31,7 +31,7 @@ from projections.rooms.replay import VerifiedReplay
 CHUNK_EVENTS: Final = 1_000
 
 
-class ReplayResult(NamedTuple):
+class RebuiltState(NamedTuple):
     """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
 
     history: RequestHistory
@@ -97,7 +97,7 @@ def replay(
             raise LogDamaged(f"{error}; events up to seq {verified_seq} are intact (--at {verified_seq})") from None
 
 
-def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> Generator[int, None, ReplayResult]:
+def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> Generator[int, None, RebuiltState]:
     """Replay and verify the log, regularly yielding the sequence number of the last verified event.
 
     A damaged file can kill this process, and the parent then reports how far the log is intact.
@@ -119,7 +119,7 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
             report(replayed.history.seq, end_seq)
             yield replayed.history.seq
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
-    return ReplayResult(replayed.history, state_digest(replayed.state), since_seq, uncommitted)
+    return RebuiltState(replayed.history, state_digest(replayed.state), since_seq, uncommitted)
 
 
 def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:

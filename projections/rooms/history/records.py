@@ -26,7 +26,7 @@ class Requester(NamedTuple):
     program: str
 
 
-class RequestDetails(NamedTuple):
+class RequestParameters(NamedTuple):
     """The details of a request, and the policy that decided it.
 
     `fit` holds the requirements for each room. `hold_ms` is 0 for a denial.
@@ -41,7 +41,7 @@ class RequestDetails(NamedTuple):
     fit: Requirements | None
 
     @classmethod
-    def from_plain(cls, *fields: Any) -> RequestDetails:
+    def from_plain(cls, *fields: Any) -> RequestParameters:
         """Build an instance from the plain fields stored in a snapshot."""
         *others, fit = fields
         return cls._make((*others, fit and Requirements(*fit)))

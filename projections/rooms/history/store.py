@@ -30,8 +30,8 @@ from projections.rooms.history.records import NonRequestEvent as NonRequestEvent
 from projections.rooms.history.records import OccupiedRoom as OccupiedRoom
 from projections.rooms.history.records import Once as Once
 from projections.rooms.history.records import ReleaseRecord as ReleaseRecord
-from projections.rooms.history.records import RequestDetails as RequestDetails
 from projections.rooms.history.records import Requester as Requester
+from projections.rooms.history.records import RequestParameters as RequestParameters
 from projections.rooms.history.records import RoomReassignment
 from projections.rooms.history.records import TermRoomHistory as TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
@@ -74,7 +74,7 @@ _COLUMNS: Final = (
 )  # fmt: skip
 _TABLES: Final = ("faculties", "programs", "_texts", "_term_names", "_asked_as")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
-    "askers": Requester, "wishes": RequestDetails.from_plain, "notes": NonRequestEvent, "_releases": ReleaseRecord,
+    "askers": Requester, "wishes": RequestParameters.from_plain, "notes": NonRequestEvent, "_releases": ReleaseRecord,
 }  # fmt: skip
 """The attributes that are copied into a snapshot without conversion."""
 
@@ -113,7 +113,7 @@ class RequestHistory:
         self._texts: dict[int, str] = {}
 
         self.askers = InternedValues[Requester]()
-        self.wishes = InternedValues[RequestDetails]()
+        self.wishes = InternedValues[RequestParameters]()
         self.notes = InternedValues[NonRequestEvent]()
         self.kinds = bytearray()
         """For each event, an index into KINDS."""
@@ -217,7 +217,7 @@ class RequestHistory:
         requester = faculty_id, program_id, self._asked_as[faculty_id, program_id]
         self.asker.append(self.askers.number_of(Requester, requester))
         details = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
-        self.wish.append(self.wishes.number_of(RequestDetails, details))
+        self.wish.append(self.wishes.number_of(RequestParameters, details))
         self._release.append(0)
         self._keys += key_of(request_id)
         if isinstance(request_id, str):
@@ -349,7 +349,7 @@ class RequestHistory:
             if at % KEY_BYTES == 0:
                 yield at // KEY_BYTES
 
-    def wish_of(self, row: int) -> RequestDetails:
+    def wish_of(self, row: int) -> RequestParameters:
         """Return what the request at this row index asked for."""
         return self.wishes.values[self.wish[row]]
 

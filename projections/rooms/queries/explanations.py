@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import Hours, do_meet, in_weeks, meetings
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.history.store import OccupiedRoom, RequestDetails, RequestHistory
+from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
 from projections.rooms.policies.base import POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, available, choose, index_of, kept_away, suited
 
@@ -58,7 +58,7 @@ class UnavailableRooms(NamedTuple):
 
 
 def taken_for(
-    past: RequestHistory, catalog: Catalog, holders: Sequence[OccupiedRoom], wish: RequestDetails, rooms: int
+    past: RequestHistory, catalog: Catalog, holders: Sequence[OccupiedRoom], wish: RequestParameters, rooms: int
 ) -> tuple[Sequence[UnavailableRooms], int]:
     """Return the requests that occupied the suitable `rooms`, and the number of rooms omitted beyond SHOWN_MAX.
 
@@ -80,7 +80,7 @@ def taken_for(
     return shown, len(apart[SHOWN_MAX:])
 
 
-def _non_overlapping(catalog: Catalog, rooms: int, wish: RequestDetails) -> Iterator[int]:
+def _non_overlapping(catalog: Catalog, rooms: int, wish: RequestParameters) -> Iterator[int]:
     """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
     index, used = index_of(catalog), 0
     if not wish.labs:

@@ -8,7 +8,7 @@ from typing import Any
 from nodes.config.cluster import RateLimits
 from nodes.rooms import principals, wire
 from nodes.rooms.principals import Principal
-from nodes.rooms.server.frontend_core import Alert, FrontendCore, ProgramNameMismatch
+from nodes.rooms.server.frontend_core import CommittedAlert, FrontendCore, ProgramNameMismatch
 from nodes.rooms.server.metrics import ServerMetrics
 from nodes.rooms.server.worker_protocol import decode_job, encode_job
 from nodes.rooms.wire.schema import CloseRequest, ReleaseRequest, ServerRequest
@@ -53,7 +53,7 @@ class SimulatedFrontend:
             limits=limits,
         )
         self.other_names: list[ProgramNameMismatch] = []
-        self.alerts: list[Alert] = []
+        self.alerts: list[CommittedAlert] = []
         self.forbidden: list[tuple[bytes, str]] = []
         self.full = False
         self.jobs: list[Callable[[], None]] = []
