@@ -53,7 +53,7 @@ from nodes.config.schema import (
     refuse_unknown_keys,
 )
 from nodes.config.text_encoding import decoded, line_of
-from nodes.config.web import WebConfig
+from nodes.config.web_proxy import WebConfig
 
 FILE_BYTES_MAX = 1 << 20
 FACULTY_ID_MAX = (1 << 31) - 1

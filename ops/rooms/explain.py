@@ -13,9 +13,9 @@ from ops.log.most_recent_log import from_longest_log, log_options
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable, time_text
+from ops.text.meeting_times import when_in_words
 from ops.text.requests import in_words, rooms_in_words, steps
 from ops.text.room_ranges import shortened
-from ops.text.times import when_in_words
 from ops.text.translations import texts_of
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import Requirements

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from markupsafe import Markup
 
-from ops.text.times import days_in_words, listed, weeks_in_words, when_in_words
+from ops.text.meeting_times import days_in_words, listed, weeks_in_words, when_in_words
 from ops.text.translations import Translations, texts_of
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.domain.requirements import ANY, Requirements

@@ -17,7 +17,7 @@ from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from es.replication.timing import ORDERS, IntervalConstraint
 from nodes.config.jetstream import JetStreamConfig
-from nodes.config.web import WebConfig
+from nodes.config.web_proxy import WebConfig
 
 MILLISECONDS_MAX = 3_600_000
 LIMIT_MAX = 1_000_000_000

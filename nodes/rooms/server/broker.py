@@ -219,7 +219,7 @@ class Broker:
 
     def _start(self, process: WorkerSlot, now: ClockReading) -> None:
         process.started_us = now.boot_us
-        command = [sys.executable, "-m", "nodes.rooms.server.worker", self._endpoint, str(os.getpid())]
+        command = [sys.executable, "-m", "nodes.rooms.server.codec_worker", self._endpoint, str(os.getpid())]
         process.end, held = with_reserve(os.pipe)
         try:
             process.popen = with_reserve(lambda: subprocess.Popen(command, stdin=subprocess.DEVNULL, pass_fds=[held]))

@@ -10,8 +10,8 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from ops.terminal.time_zone import local
+from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import times_in_words, weeks_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder

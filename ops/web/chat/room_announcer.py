@@ -22,8 +22,8 @@ from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.directory import write_whole
+from ops.text.meeting_times import hours_in_words
 from ops.text.requests import reason_in_words
-from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_schedule import rooms_named
 from ops.web.rooms.live.log_follower import LogFollower

@@ -17,7 +17,7 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import composed, name_fault
 from nodes.rooms.wire.schema import CorrectRequest, Res, TermChangeReply
-from ops.text.times import hours_in_words
+from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of

@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.requests import one_section
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
-from ops.text.times import hours_in_words
+from ops.text.meeting_times import hours_in_words
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import may_change
 from ops.web.rooms.actions.imports import ImportJob, trials_of

@@ -33,9 +33,9 @@ from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, former_of, give_back, rooms_now
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
+from ops.text.meeting_times import hours_in_words, unbroken
 from ops.text.requests import HOURS_CHANGED, ROW_CHANGED, asked_in_words
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import hours_in_words, unbroken
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of

@@ -14,8 +14,8 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
+from ops.text.meeting_times import hours_in_words
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier

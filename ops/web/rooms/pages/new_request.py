@@ -20,7 +20,7 @@ from nodes.imports.cells import labels_in
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.services.submit import lacks_hours
-from ops.text.times import hours_in_words
+from ops.text.meeting_times import hours_in_words
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender

@@ -15,9 +15,9 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
+from ops.text.meeting_times import hours_in_words
 from ops.text.requests import in_words, reason_in_words, rooms_in_words, steps
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
 from ops.web.rooms.live.log_follower import LogFollower

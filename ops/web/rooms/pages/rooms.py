@@ -12,8 +12,8 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
+from ops.text.meeting_times import duration_in_words, hours_in_words, unbroken
 from ops.text.requests import in_words
-from ops.text.times import duration_in_words, hours_in_words, unbroken
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower

@@ -19,8 +19,8 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import plain
 from ops.rooms.services.exports import ICS, calendar_file, row_of
 from ops.terminal.time_zone import local
+from ops.text.meeting_times import duration_in_words
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import duration_in_words
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
 from ops.web.rooms.live.log_follower import LogFollower

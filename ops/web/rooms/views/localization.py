@@ -19,9 +19,9 @@ from nodes.imports.columns import PASSED, Column
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
+from ops.text.meeting_times import hours_in_words
 from ops.text.requests import rooms_in_words
 from ops.text.room_ranges import TO, shortened
-from ops.text.times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Result

@@ -16,8 +16,8 @@ from starlette.requests import Request
 from es.name_validation import plain
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import configured_catalog
+from ops.text.meeting_times import hours_in_words
 from ops.text.requests import rooms_in_words
-from ops.text.times import hours_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.live_updates import LiveUpdateHub
 from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ops.text.times import times_in_words, weeks_in_words
+from ops.text.meeting_times import times_in_words, weeks_in_words
 from projections.rooms.queries.timetable import Meeting, TimetableExtent
 
 USUAL: Final = TimetableExtent(8 * 60, 18 * 60, 5)

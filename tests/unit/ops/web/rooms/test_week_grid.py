@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.time_parser import MeetingTimeParser
-from ops.text.times import hours_in_words, unbroken
+from ops.text.meeting_times import hours_in_words, unbroken
 from ops.text.translations import LANGUAGES, texts_of
 from ops.web.rooms.views.week_grid import GridBlock, blocks_of, hours_drawn
 from projections.rooms.domain.catalog import Room

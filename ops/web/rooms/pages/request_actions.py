@@ -16,7 +16,7 @@ from es.name_validation import composed, name_fault
 from nodes.rooms import principals
 from nodes.rooms.clients.operator_client import RegistrarRequest
 from nodes.rooms.wire.schema import CorrectRequest, ReleaseRequest, Res, TermChangeReply
-from ops.text.times import hours_in_words
+from ops.text.meeting_times import hours_in_words
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, speaker_for

@@ -51,7 +51,7 @@ def _result_of(request: bytes) -> bytes:
 
 
 def main() -> None:
-    """Run `python -m nodes.rooms.server.worker ENDPOINT PARENT_PID` until SIGTERM or until the parent exits."""
+    """Run `python -m nodes.rooms.server.codec_worker ENDPOINT PARENT_PID` until SIGTERM or until the parent exits."""
     endpoint, parent = sys.argv[1], int(sys.argv[2])
     die_with_parent(parent)
     logs.configure_at_first_line(node=f"worker:{os.getpid()}", process="worker")
