@@ -40,8 +40,8 @@ if "TMPDIR" not in os.environ and MEMORY.is_dir():
 
 
 def pytest_xdist_auto_num_workers() -> int:
-    """Whoever tests a whole cluster waits for a third of the time."""
-    return 1 + (os.cpu_count() or 1)
+    """Use more workers than cores, because tests of whole clusters wait for about half of their time."""
+    return 2 + (os.cpu_count() or 1)
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> GroupScheduling | None:
