@@ -142,7 +142,7 @@ class InvariantChecker:
         histories = {name: [batch.data for batch in log.batches()] for name, log in logs.items()}
         first, *others = histories.values()
         if any(other != first for other in others):
-            raise InvariantViolation("I7", "the logs differ after healing")
+            raise InvariantViolation("I7", "the logs still differ after all injected faults were removed")
         log = next(iter(logs.values()))
         for broken in check_history(log.batches()):
             raise InvariantViolation("I1" if broken.rule == "epoch" else "I2", f"seq {broken.seq}: {broken.sentence}")

@@ -80,7 +80,7 @@ def _label_variable(name: str, metric: str) -> Builder[model.VariableModel]:
         .refresh(model.VariableRefresh.ON_TIME_RANGE_CHANGED)
         .multi(True)
         .include_all(True)
-        .all_value(".*")
+        .all_value(".+")  # ".*" would also match other applications' series, which lack the label
         .current(model.VariableOption(selected=True, text="All", value="$__all"))
     )
 
@@ -143,14 +143,14 @@ def _table(panel: Panel) -> Builder[model.Panel]:
     organize = {"excludeByName": {"Time": True}, "renameByName": headings}
     builder = (
         _configure(table.Panel(), panel, HEIGHT)
+        .unit("string")  # the default unit also applies to label columns, such as the epoch
         .no_value(panel.no_data)
         .with_transformation(model.DataTransformerConfig("merge", options={}))
         .with_transformation(model.DataTransformerConfig("organize", options=organize))
         .sort_by([common.TableSortByFieldState().display_name(panel.queries[0].legend).desc(True)])
     )
     for query in panel.queries:
-        if query.unit is not None:
-            builder = builder.override_by_name(query.legend, [model.DynamicConfigValue("unit", query.unit)])
+        builder = builder.override_by_name(query.legend, [model.DynamicConfigValue("unit", query.unit or panel.unit)])
     built: Builder[model.Panel] = builder
     return built
 

@@ -39,6 +39,8 @@ from grafana.source.promql import (
     while_up,
 )
 
+_PROCESS: Final = "{{instance}} ({{cluster}})"
+"""The legend of one process. The rooms and the messenger each have a server-a."""
 _RETENTION: Final = "15d"
 _FAILOVER: Final = "cluster, epoch, primary"
 """The labels that identify a failover, whichever server reports it."""
@@ -65,7 +67,7 @@ def _latency(percent: int, title: str) -> Panel:
 
 
 def _by_process(title: str, description: str, unit: str, expr: str, *limits: Limit, width: int = 12) -> Panel:
-    queries = (Query(f"sum by (cluster, instance) ({expr})", "{{instance}}"),)
+    queries = (Query(f"sum by (cluster, instance) ({expr})", _PROCESS),)
     return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), width=width)
 
 
@@ -103,7 +105,8 @@ _NOW: Final = Row(
         )._replace(width=6),
         stat(
             "Processes down", "Did not respond to the last scrape. Lock services are left out: only one of two runs.",
-            COUNT, f'sum by (cluster) (1 - up{{{CLUSTER}, job!="aulario-lock"}})', Limit(None, GOOD), Limit(1, BAD),
+            COUNT, f'sum by (cluster) (1 - up{{{CLUSTER}, job=~"aulario-.+", job!="aulario-lock"}})',
+            Limit(None, GOOD), Limit(1, BAD),
         )._replace(width=6),
         stat(
             "Firing alerts", "Each alert has a section in docs/alerts.md.", COUNT,
@@ -127,7 +130,7 @@ _ROLES: Final = Row(
                 Query(
                     f"{down(SERVERS)} or sum by (cluster, instance)"
                     f' (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)',
-                    "{{instance}}",
+                    _PROCESS,
                 ),
             ),
             kind=Kind.TIMELINE,
@@ -156,13 +159,13 @@ _ROLES: Final = Row(
                 Query(
                     down(f'{CLUSTER}, job="aulario-witness"')
                     + f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-witness"}})',
-                    "{{instance}}",
+                    _PROCESS,
                 ),
                 Query(f"min_over_time(rsm_engine_up{{{CLUSTER}}}{WINDOW}) * 2 - 1", "engine of {{instance}}"),
                 Query(
                     f"{down(FACULTIES)} or sum by (cluster, instance)"
                     f" (min_over_time(aulario_server_followed{{{CLUSTER}}}{WINDOW}))",
-                    "{{instance}}",
+                    _PROCESS,
                 ),
             ),
             kind=Kind.TIMELINE, width=8,
@@ -198,11 +201,12 @@ _REPLICATION: Final = Row(
         ),
         Panel(
             "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
-            quantiles("rsm_commit_seconds", CLUSTER), (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
+            quantiles("rsm_commit_seconds", CLUSTER, legend="{{cluster}}"),
+            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
         ),
         Panel(
             "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
-            SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", "{{instance}}"),
+            SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
             (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS,
         ),
         Panel(
@@ -217,7 +221,7 @@ _REPLICATION: Final = Row(
         ),
         Panel(
             "Events in a batch", "Events per fsync; grows with the load.", COUNT,
-            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS,
+            quantiles("rsm_batch_events", CLUSTER, legend="{{cluster}}"), kind=Kind.POINTS,
         ),
         Panel(
             "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
@@ -226,13 +230,16 @@ _REPLICATION: Final = Row(
         ),
         Panel(
             "State digests",
-            "Whether each server's state matched its peers' at the latest comparison. Older servers do not compare.",
+            "Whether each server's state matched its peers' at the latest comparison. Older servers do not compare. "
+            "A gap means that the log has grown for a quarter of an hour without a comparison.",
             COUNT,
             (
                 Query(
                     f"sum by (cluster, instance) ({peak('rsm_state_diverged')} == 1) + 1"
-                    f" or sum by (cluster, instance) ({current('rsm_state_comparisons_total')} > bool 0)",
-                    "{{instance}}",
+                    f" or sum by (cluster, instance) ({current('rsm_state_comparisons_total')} > bool 0)"
+                    f" unless on (cluster, instance) (changes(rsm_state_comparisons_total{{{CLUSTER}}}[15m]) == 0"
+                    f" and on (cluster, instance) changes(rsm_commit_seq{{{CLUSTER}}}[10m] offset 5m) > 0)",
+                    _PROCESS,
                 ),
             ),
             kind=Kind.TIMELINE,

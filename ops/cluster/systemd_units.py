@@ -23,6 +23,7 @@ ExecStart={command}
 Restart=on-failure
 RestartPreventExitStatus=1 2 4
 RestartSec=5
+OOMPolicy=continue
 TimeoutStartSec=infinity
 {watchdog}LimitNOFILE=32768
 

@@ -213,5 +213,5 @@ def commands_if_not_reached(where: str) -> tuple[str, ...]:
 def require_name(argument: str, text: str) -> None:
     """Raise click.UsageError if `text` is not a valid name."""
     if fault := name_fault(text):
-        shown = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} of them"
+        shown = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} characters"
         raise click.UsageError(f"{argument} {fault}, not {shown}")

@@ -147,3 +147,22 @@ def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
         shows("cluster: State digests", 1_800, (2, a), (0, b), step_s=1_800),
         shows("cluster: State digests", 1_800, (1, a), (0, b)),
     ])  # fmt: skip
+
+
+def test_digests_are_not_green_if_the_log_grows_without_comparisons(check):
+    inputs = [
+        series("rsm_state_comparisons_total", "server-a", "1+0x60"),
+        series("rsm_commit_seq", "server-a", "0+5x60"),
+        series("rsm_state_comparisons_total", "server-b", "1+0x60"),
+        series("rsm_commit_seq", "server-b", "7+0x60"),
+    ]
+    check("1m", inputs, [shows("cluster: State digests", 3_600, (1, {"instance": "server-b"}))])
+
+
+def test_targets_of_other_applications_are_not_counted_as_down(check):
+    inputs = [
+        series("up", "server-a", "1+0x5"),
+        series("up", "printer", "0+0x5", job="node"),
+        {"series": 'up{instance="router", job="node"}', "values": "0+0x5"},
+    ]
+    check("1m", inputs, [shows("cluster: Processes down", 300, 0)])

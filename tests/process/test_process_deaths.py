@@ -169,6 +169,9 @@ def test_service_goes_on_while_the_witness_is_dead(
         assert (res["status"], res["recibo"]["copias"]) == ("ACCEPTED", 2)
         assert res["recibo"]["epoch"] == server["epoch"], "no role can change without the witness"
     healed.wait_alive(witness["http"])
+    for _ in range(2):  # roles change again; this also leaves both servers connected to the witness for later tests
+        healed.wait_ready()
+        assert aulario("switchover", "--dir", healed.directory).returncode == 0
 
 
 # -- the primary
@@ -278,7 +281,9 @@ def test_status_names_a_key_that_this_machine_does_not_allow(healed: RunningClus
     (key,) = (tmp_path / "keys/allowed").glob("server-b.*")
     key.unlink()
     command = f"aulario keys allow {key.name} --config {config}"
-    assert aulario("status", "--config", config).stderr == f"server-b's key is not allowed here: {command}\n"
+    warning = f"server-b's key is not allowed here: {command}\n"
+    # Faculties may still report a server that an earlier test had frozen.
+    wait_for(lambda: aulario("status", "--config", config).stderr == warning, f"no other warning than {warning}")
 
 
 # -- leaving in good order
