@@ -30,8 +30,8 @@ EMPTY = LogHead(0, 0, GENESIS_HASH, 0)
 class NodeIdentity:
     """The cluster and node that own a data directory.
 
-    `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new one, so the cluster no
-    longer treats it as the same member.
+    `incarnation` is a random id chosen when the directory is created. A wiped disk gets a new id, which tells the
+    cluster that the node no longer has the events that it once acknowledged.
     """
 
     cluster_id: str
@@ -57,9 +57,9 @@ class LogWrite:
 
 
 class EventLog(ABC):
-    """A durable chain of batches.
+    """A durable event log, stored as a sequence of batches in which each batch includes the previous one's hash.
 
-    Opening a log checks only its basic structure. A node runs `es.log.verify` before it serves.
+    Opening a log checks only its basic structure. A server runs the full check (`es.log.verify`) separately.
     """
 
     @property
@@ -105,9 +105,9 @@ class EventLog(ABC):
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
         """Yield batches in order, starting with the one that contains `from_seq`.
 
-        Yield nothing if `from_seq` is past the head. Batches appended during the iteration may be included, and a
-        concurrent truncation ends it. Raise `LogDamaged` if a batch does not continue the previous one. Storage is
-        pinned between items no longer than necessary.
+        Yield nothing if `from_seq` is past the end of the log. Batches appended during the iteration may be included,
+        and a concurrent truncation ends it. Raise `LogDamaged` if a batch does not continue the previous one.
+        Implementations must not keep a read transaction open longer than necessary, because the caller may be slow.
         """
 
     @abstractmethod

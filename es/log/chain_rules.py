@@ -48,9 +48,11 @@ class CachedLogState(NamedTuple):
     records: Mapping[str, bytes] = MappingProxyType({})
 
     def after(self, write: LogWrite, kept: LogHead) -> CachedLogState:
-        """Return the state after `write`. `kept` is the head that remains after the write's truncation.
+        """Return the cached state as it will be after `write`.
 
-        Raise `AssertionError` if the write breaks the chain, removes committed batches (I4) or commits past the head.
+        `kept` is the end of the log after any truncation that the write requests, and before its batches are appended.
+        Raise `AssertionError` if the write breaks the hash chain, removes committed batches (I4) or marks events as
+        committed that the log does not contain.
         """
         assert kept.seq >= self.commit_seq, f"truncating to seq {kept.seq} below the commit point {self.commit_seq}"
         head = extend(kept, write.batches)

@@ -54,9 +54,9 @@ def is_taken(descriptor: int, within_s: float) -> bool:
 def holder_of(path: Path) -> int | None:
     """Return the id of the process that holds a directory's lock.
 
-    Return None if there is no holder, or if it belongs to another user and cannot be inspected. The process named in
-    the lock file counts only if it has that file open, because process ids are reused. This function never takes the
-    lock, so it cannot make a starting process fail.
+    Return None if there is no holder, or if it belongs to another user and cannot be inspected. The id in the lock file
+    may be stale and reused by an unrelated process, so /proc is checked to confirm that the process has the file open.
+    Testing the lock by acquiring it would be simpler, but could make a server that is just starting fail.
     """
     with suppress(OSError, ValueError):
         file = path / LOCK_FILE

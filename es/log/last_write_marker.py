@@ -4,8 +4,8 @@ LMDB keeps two root pages and uses the newer readable one. If that page is corru
 silently falls back to the older root. The log is then consistent but one write short, just as after an interrupted
 write. The counter distinguishes the two cases because it is updated only after a write is durable.
 
-The file is never flushed. After a power failure it may be stale or missing, which proves nothing. A value higher than
-the log's own count proves that the log has lost a durable write.
+The file is never flushed, so after a power failure it may be too low or missing. That is not treated as an error. Only
+a value higher than the log's own count is, because it proves that the log has lost a durable write.
 """
 
 from __future__ import annotations
@@ -30,7 +30,10 @@ class LastWriteMarker:
         self._fd = os.open(path / LAST_WRITE_FILE, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
     def note(self, number: int) -> None:
-        """Record that write `number` is durable. Errors are ignored, since they only weaken rollback detection."""
+        """Record that the log has completed `number` durable writes.
+
+        Errors are ignored: an outdated counter can miss a lost write, but never reports an intact log as damaged.
+        """
         with suppress(OSError):
             os.pwrite(self._fd, _sealed(number), 0)
 

@@ -15,8 +15,8 @@ An LMDB commit writes pages, calls fdatasync and then writes one meta page synch
 throughout, so a commit in the writer thread does not block the event loop (R9).
 
 The memory map never extends past the end of the file, and the file is extended with durable zeros before the map grows
-(`es.durable_files`). A commit therefore only overwrites durable blocks. It neither waits for nor depends on the file
-system's journal, which can falsely report that a new file size is durable.
+(`es.durable_files`). A commit therefore never changes the file's size. This matters because a size change goes through
+the file system's journal, which is slow and can falsely report that the change is durable.
 """
 
 from __future__ import annotations
@@ -251,14 +251,21 @@ class LmdbLog(EventLog):
             self._identity = NodeIdentity(*(self._meta_value(txn, name).decode() for name in names))
 
     def _preallocate_map(self) -> None:
-        """Extend the data file durably to the size of the memory map. A killed writer may have left it unflushed."""
+        """Extend the data file with zeros to the size of the memory map, and flush it to disk.
+
+        Commits rely on the file's full size being durable. The flush is needed even if the file is already large
+        enough, because the previous writer may have been killed after extending the file but before flushing it.
+        """
         data, map_bytes = self._path / DATA_FILE, self._environment.info()["map_size"]
         if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB sized the map for a last page that is missing
             raise self._damage("its file ends long before its last page")
         preallocate(data, map_bytes)
 
     def _current_state(self) -> CachedLogState:
-        """Return the current durable state. The writer caches it; readers load it from the database."""
+        """Return the log's last position, commit point and metadata records.
+
+        The writer keeps them in memory. A reader loads them on each call, because the writer may have changed them.
+        """
         return self._load() if self._lock is None else self._durable
 
     def _load(self) -> CachedLogState:
@@ -324,7 +331,11 @@ class LmdbLog(EventLog):
 
     @contextmanager
     def _reading(self) -> Iterator[lmdb.Transaction[bytes]]:
-        """Open a short read transaction. LMDB errors become `LogDamaged`, or `LogWriteFailed` after a failed write."""
+        """Open a short read transaction for the duration of the block.
+
+        An LMDB error is raised as `LogDamaged`. If an earlier write failed, that failure is the likely cause, and
+        `LogWriteFailed` is raised instead.
+        """
         with self._map_lock:
             if self._closed:
                 raise LogError(f"the log in {self._path} is closed")
@@ -410,8 +421,8 @@ def damage_in(path: Path, what: str) -> LogDamaged:
 def structural_damage(path: Path) -> Sequence[str]:
     """Return the page-level problems that py-lmdb's checker finds in the log in `path`.
 
-    The checker parses the file without the LMDB engine, so a damaged file cannot crash it. No process may write during
-    the check. Raise `LogMissing` if there is no data file.
+    The checker parses the file itself instead of opening it with LMDB, which can crash on a damaged file. No process
+    may write during the check. Raise `LogMissing` if there is no data file.
     """
     try:
         problems: list[str] = lmdb.verify.verify(str(path))  # type: ignore[no-untyped-call]
@@ -481,7 +492,11 @@ def _open_error(path: Path, reason: object, error_number: int | None, readonly: 
 
 
 def _reserve_lock_file(path: Path) -> None:
-    """Allocate LMDB's lock file, so that a full disk raises `OSError` instead of crashing on the first mapped write."""
+    """Allocate disk space for LMDB's lock file before LMDB opens it.
+
+    LMDB writes to that file through a memory map, so a full disk would kill the process with SIGBUS. Allocating the
+    space first raises `OSError` instead.
+    """
     fd = open_file(path / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         os.posix_fallocate(fd, 0, _LOCK_FILE_BYTES)

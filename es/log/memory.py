@@ -14,7 +14,7 @@ _first_seq = attrgetter("first_seq")
 
 
 class MemoryLog(EventLog):
-    """An event log that lasts as long as the object. A simulated restart reuses the same object."""
+    """An event log kept in memory, for tests and simulations. To simulate a restart, reuse the same object."""
 
     def __init__(self, identity: NodeIdentity) -> None:
         self._identity = identity

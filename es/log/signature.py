@@ -17,7 +17,10 @@ def signature_of(data: bytes, domain: bytes, seed: bytes) -> bytes:
 
 
 def is_signature_of(signature: bytes, data: bytes, domain: bytes, public_keys: Iterable[bytes]) -> bool:
-    """Return whether the signature is valid for any of `public_keys`. The caller must pass the signer's keys."""
+    """Return whether `signature` is a valid signature of `domain` + `data` by any of `public_keys`.
+
+    Pass only the keys of the expected signer, because the result does not say which key matched.
+    """
     for key in public_keys:
         try:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, domain + data)

@@ -73,7 +73,10 @@ def public_key(seed: bytes) -> bytes:
 
 
 def is_signed_by(signed: SignedCheckpoint, public_keys: Iterable[bytes]) -> bool:
-    """Return whether the signature is valid for any of `public_keys`. The caller must pass the signer's keys."""
+    """Return whether a checkpoint was signed with any of `public_keys`.
+
+    Pass only the keys of the node that the checkpoint names. This function does not check who owns a key.
+    """
     return is_signature_of(signed.signature, _data(signed.checkpoint), _DOMAIN, public_keys)
 
 
@@ -102,10 +105,11 @@ def decode(encoded: bytes) -> SignedCheckpoint:
 
 
 def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
-    """Describe how `log` conflicts with a checkpoint whose signature is valid, or return None if it does not.
+    """Describe how `log` conflicts with a checkpoint, or return None if it does not.
 
-    A log that ends before the checkpoint is in conflict only if it is the same data directory that signed it. Raise
-    `LogDamaged` if the log cannot be read.
+    The caller must have verified the checkpoint's signature. A log that ends before the checkpoint may simply be
+    lagging behind. That is a conflict only if the checkpoint was made from this same log, which must then have lost
+    events. Raise `LogDamaged` if the log cannot be read.
     """
     identity, signer = log.identity, f"server {checkpoint.node}"
     if checkpoint.cluster_id != identity.cluster_id:

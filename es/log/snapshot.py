@@ -41,11 +41,11 @@ class Projection(Protocol):
     """The sequence number of the last applied event; 0 before the first."""
 
     def apply(self, batch: Batch) -> None:
-        """Apply the next batch."""
+        """Update this state with the events of the log's next batch."""
         ...
 
     def to_plain(self) -> Plain:
-        """Return the whole state as plain data. Equal logs must produce equal data."""
+        """Return the whole state as plain data for a snapshot. The same events must always produce the same data."""
         ...
 
     def restore(self, plain: Any) -> None:
@@ -81,10 +81,11 @@ def _body_of(projection: Projection) -> bytes:
 
 
 def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> bytes:
-    """Encode a snapshot of a projection that has applied committed batches of `log`, and sign it with `seed`.
+    """Encode a snapshot of a projection, and sign it with the Ed25519 key `seed` unless that is None.
 
-    If `fresh`, an empty projection of the same kind, is given, restore the snapshot into it, and raise SnapshotUnusable
-    unless that reproduces the state.
+    The projection must have applied only committed batches of `log`. To test the snapshot, pass an empty projection of
+    the same class as `fresh`. The snapshot is then restored into it, and SnapshotUnusable is raised if the restored
+    state differs from the original.
     """
     stamp = log.stamp_at(projection.seq)
     assert stamp is not None and stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"

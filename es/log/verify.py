@@ -50,8 +50,8 @@ class LogDamage:
 class VerificationReport:
     """The result of verifying a log: the number and size of the valid batches, and where they end (`head`).
 
-    `structure_checked` is False if another process had locked the directory. Pages can change during verification in
-    that case, so only the chain is checked.
+    `structure_checked` says whether LMDB's page structure could be checked too. It is False if a server was using the
+    log, because its writes would change the pages during the check. The batches are verified either way.
     """
 
     batches: int

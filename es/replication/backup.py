@@ -27,8 +27,8 @@ class BackupRole:
     Attributes:
         matched: The end of the longest log prefix known to equal the primary's, or None before the first
             comparison. Nothing beyond it is acknowledged or committed.
-        heard_us: The boot time of the primary's last beacon.
-        level_us: The boot time at which this node was last caught up with the primary.
+        heard_us: When the primary's last heartbeat arrived, in µs since boot.
+        level_us: When this node was last caught up with the primary, in µs since boot.
         is_left: Whether the primary has stepped down in a handover (R11).
     """
 
@@ -83,7 +83,8 @@ class BackupRole:
     def _decoded(self, data: bytes) -> Batch:
         """Decode a batch from the primary, rejecting one with a future epoch or an out-of-range timestamp.
 
-        Epochs and log time never decrease, so such a batch would block later primaries.
+        Each batch must have an epoch and a timestamp at least as high as the previous batch. If an excessive value were
+        stored, a later primary might be unable to append to the log.
         """
         batch = decode_batch(data)
         if batch.epoch > self.node.epoch or batch.ts_us >= NUMBER_END:
@@ -101,8 +102,8 @@ class BackupRole:
     def _extend(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
         """Append `batches` and any buffered batches that follow them, and request the write.
 
-        A batch that links to the local head proves that both logs are equal up to there, since each hash covers all
-        earlier batches.
+        The caller has checked that `batches` continue the local log. A batch's hash depends on all earlier batches, so
+        the whole local log is then known to equal the primary's.
         """
         node = self.node
         for batch in batches:
@@ -151,9 +152,11 @@ class BackupRole:
         node.tell(register.primary.node, ack)
 
     def _pass_log_time(self, beacon: Beacon) -> None:
-        """Advance log time from the primary's heartbeat, so that an idle backup still hashes its state on schedule.
+        """Advance the log's clock to the timestamp in the primary's heartbeat.
 
-        This is safe only if the backup has applied every batch that the primary has written.
+        Servers hash their state at fixed intervals of that clock, to compare it. When no batches are written, only
+        heartbeats tell a backup that an interval has ended. The timestamp is ignored until the backup has applied all
+        of the primary's batches, because it would otherwise hash an outdated state.
         """
         if self.node.fold.seq == beacon.head_seq:
             self.node.pass_log_time(beacon.ts_us)
@@ -211,9 +214,9 @@ class BackupRole:
         node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after.seq, after.hash))
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
-        """Handle the reply to a fetch: skip known batches, truncate where the logs diverge, and append (R8).
+        """Store the batches fetched from the primary, replacing any local batches that conflict with them (R8).
 
-        The truncation and the append are a single atomic write.
+        Batches that are already stored are skipped. The removal and the append are a single atomic write.
         """
         node = self.node
         if answer.hash == self._asked.hash:
@@ -258,9 +261,9 @@ class BackupRole:
         self._extend(fresh, now_us, truncate_after=cut)
 
     def on_mismatch(self, answer: Mismatch, now_us: int) -> None:
-        """Fetch again from an earlier batch boundary, to find the last point at which both logs match (R8).
+        """Handle the primary's reply that the two logs differ, by fetching again from an earlier batch (R8).
 
-        Halt if the logs diverge below the commit point.
+        This repeats until the last batch that both logs share is found. Halt if the logs differ in committed events.
         """
         node = self.node
         asked = self._asked
@@ -308,8 +311,8 @@ class BackupRole:
     def silent_us(self, now_us: int) -> int:
         """Return the time since the primary's last heartbeat (`Beacon`) in this epoch.
 
-        Once the primary has stepped down, the result is at least the failover timeout (`grace`), even if delayed
-        heartbeats still arrive.
+        If the primary has announced that it stepped down, the result is at least the failover timeout (`grace`), so
+        that this backup can take over without waiting.
         """
         silent_us = now_us - self.heard_us
         return max(silent_us, self.node.timing.grace_us) if self.is_left else silent_us

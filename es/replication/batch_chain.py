@@ -28,15 +28,15 @@ class BatchChain:
         self._ends: dict[int, Batch] = {}
 
     def append(self, batch: Batch) -> None:
-        """Append a batch in memory. The caller requests the write, and the log checks the hash link before writing."""
+        """Append a batch in memory only. The caller must also request that it be written to disk."""
         self.recent.append(batch)
         self._ends[batch.last_seq] = batch
         self.head = head_of(batch)
 
     def truncate_after(self, seq: int) -> None:
-        """Discard the batches after event `seq` in memory (R8). The caller requests the matching write.
+        """Discard the batches after event `seq` in memory only (R8).
 
-        `seq` must be the end of a batch.
+        `seq` must be the last event of a batch. The caller must also request that the log on disk be truncated.
         """
         hash_ = self.hash_at(seq)
         assert hash_ is not None, "a chain can only be truncated between batches"
@@ -96,7 +96,7 @@ class BatchChain:
         yield from [batch for batch in self.recent if batch.first_seq > seq]
 
     def slice_after(self, seq: int) -> tuple[bytes, ...]:
-        """Return the encoded batches after event `seq` for a reply to Fetch.
+        """Return the encoded batches after event `seq`, to send to a backup that is catching up.
 
         The result is limited by FETCH_BATCHES_MAX and FETCH_BYTES_MAX, but includes at least one batch if any exists.
         """
@@ -116,5 +116,8 @@ class BatchChain:
         return batch if batch is not None and batch.last_seq == seq else None
 
     def _in_memory(self, seq: int) -> bool:
-        """Return whether `seq` must be looked up in memory: the log may still hold batches that were truncated."""
+        """Return whether event `seq` must be looked up in memory rather than on disk.
+
+        The disk lags behind memory: it may lack the newest batches, or still hold batches that have been discarded.
+        """
         return seq > self.head.seq or (bool(self.recent) and seq >= self.recent[0].first_seq)

@@ -8,10 +8,9 @@ from typing import NamedTuple
 class ClockReading(NamedTuple):
     """A simultaneous reading of the boot clock and the wall clock, in microseconds.
 
-    `boot_us` is CLOCK_BOOTTIME, which is monotonic and includes time spent suspended. All protocol timing uses it.
-
-    `wall_us` counts from the Unix epoch. It is used to anchor log time (R13), and by a backup to distinguish new events
-    from those written before it started.
+    `boot_us` is CLOCK_BOOTTIME, which is monotonic and includes time spent suspended. All timeouts use it. `wall_us`
+    counts from the Unix epoch. A new primary starts its batch timestamps from it (R13), and a backup uses it to tell
+    new events from those written before it started.
     """
 
     boot_us: int

@@ -10,8 +10,9 @@ from es.replication.messages import Member
 def commit_point(me: Member, durable_seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
     """Return the highest sequence number that the primary has fsynced and all required members have acknowledged.
 
-    `required` is the in-sync members plus the one that is joining them, if any. `acked` holds the acknowledgements of
-    this epoch (R1); a member that is missing from it counts as 0.
+    A member is a node with one particular disk. `required` holds the members that commits wait for: those in sync, and
+    any that is joining them. `acked` maps each member to the last event that it acknowledged in this epoch (R1). A
+    member that has acknowledged nothing counts as 0.
     """
     return min([durable_seq, *(acked.get(member, 0) for member in required if member != me)])
 
@@ -19,8 +20,9 @@ def commit_point(me: Member, durable_seq: int, required: Collection[Member], ack
 def copies(me: Member, seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
     """Return the number of nodes that store event `seq` durably, including this one.
 
-    Only `required` members count, because any other member's disk may have been replaced since it acknowledged. A node
-    that appears as two members has had its disk replaced, and counts only once both have acknowledged.
+    A member is a node with one particular disk. Members outside `required` are ignored, because their disks may have
+    been replaced since they acknowledged the event. If `required` lists a node with both its old and its new disk, the
+    node counts only after both have acknowledged.
     """
     others = {member: acked.get(member, 0) >= seq for member in required if member != me}
     lacking = {member.node for member, holds in others.items() if not holds}

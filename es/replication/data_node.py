@@ -120,7 +120,7 @@ class DataNode:
         truncate_after: int | None = None,
         records: Sequence[tuple[str, bytes]] = (),
     ) -> int:
-        """Request a durable write and return its serial number, which is later passed to `persisted`."""
+        """Request a durable write and return its serial number, which is passed to `persisted` once it completes."""
         self._serial += 1
         self._persisting.append((self._serial, now_us, self.chain.head))
         self._last_write_us = now_us
@@ -139,7 +139,11 @@ class DataNode:
         return not self._persisting or self._persisting[0][0] > serial
 
     def truncate_after(self, seq: int) -> None:
-        """Truncate the chain after event `seq` (R8). Writes in progress then count as durable only up to `seq`."""
+        """Discard the batches after event `seq` (R8).
+
+        Disk writes that are still in progress may contain discarded batches. When they complete, only the events up to
+        `seq` are marked as durable.
+        """
         self.chain.truncate_after(seq)
         cut = self.chain.head
         self.last_ts_us = cut.ts_us
@@ -151,7 +155,10 @@ class DataNode:
         return bool(self._persisting)
 
     def stalled(self, now_us: int) -> bool:
-        """Return whether a disk write has exceeded the `stall` timeout. The node must then appear dead (R9)."""
+        """Return whether a disk write has been running for longer than the `stall` timeout.
+
+        A stalled node stops sending heartbeats, so that the cluster continues without it (R9).
+        """
         return bool(self._persisting) and now_us - self._persisting[0][1] > self.timing.stall_us
 
     def save_commit(self, now_us: int) -> None:
@@ -162,7 +169,7 @@ class DataNode:
     def save_commit_if_idle(self, now_us: int) -> None:
         """Persist the commit point if no write was requested for one heartbeat interval (`beacon_us`).
 
-        A busy log needs no extra write, because every write includes the commit point.
+        Every write stores the commit point, so a separate write is needed only when the log is idle.
         """
         if not self._persisting and now_us - self._last_write_us >= self.timing.beacon_us:
             self.save_commit(now_us)
@@ -170,9 +177,9 @@ class DataNode:
     # -- configuration
 
     def adopt(self, register: Register, now_us: int) -> None:
-        """Adopt and persist a membership record (`Register`) of a higher epoch (I3).
+        """Switch to the newer cluster membership record `register`, and request that it be stored (I3).
 
-        It becomes durable before any later write.
+        Writes complete in order, so the record reaches the disk before any batch of its epoch.
         """
         assert register.epoch > self.epoch, "a new register must have a higher epoch (I3)"
         if register.primary != self.me and not self._is_continued_by(register):
@@ -188,17 +195,17 @@ class DataNode:
         return self.is_durable(self._register_serial)
 
     def propose(self, in_sync: tuple[Member, ...], now_us: int) -> int:
-        """Persist the proposed next in-sync set, and return the write's serial number.
+        """Store the set of in-sync servers that this primary is about to propose; return the write's serial number.
 
-        The write must be durable before the proposal is sent to the witness, so that a lost witness can be rebuilt
-        safely (R10).
+        Wait for the write before sending the proposal to the witness. If the witness later loses its disk, the stored
+        proposal shows which servers it may have accepted as in sync (R10).
         """
         assert self.register is not None
         proposed = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
         return self.persist(now_us, records=((PROPOSED, proposed.pack()),))
 
     def _is_continued_by(self, register: Register) -> bool:
-        """Return whether membership record `register` directly follows ours and comes from the same process run."""
+        """Return whether the membership record `register` is for the next epoch, with the same primary process."""
         known = self.register
         return known is not None and (register.epoch, register.author) == (known.epoch + 1, known.author)
 
@@ -248,10 +255,11 @@ class DataNode:
         return self.fold.seq >= seq
 
     def pass_log_time(self, ts_us: int) -> None:
-        """Record that every batch before log time `ts_us` is applied, and report a state digest if one is due.
+        """Advance the log's clock to `ts_us`, and trigger a hash of the application state if one is due.
 
-        The state must be at the end of a batch. A node that is catching up skips old digests, because its peers no
-        longer have theirs to compare.
+        Servers hash their state at fixed intervals of that clock and compare the results. The caller must have applied
+        every batch older than `ts_us`, and no partial batch. A node that is catching up skips intervals that ended long
+        ago, because its peers have already discarded their hashes for them.
         """
         before_us, self._fold_time_us = self._fold_time_us, ts_us
         if self.on_digest_point is None or not before_us or not self.fold.seq:

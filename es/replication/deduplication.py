@@ -1,7 +1,7 @@
 """The results of finished transactions, kept so that a retried request takes effect exactly once (A10).
 
-A session is the stored result of one transaction. It is never evicted before its scope is closed. A table may hold a
-million sessions, so each consists only of an opaque key and an opaque value.
+Results are stored in groups called scopes, such as one per academic term, and are kept until their scope is closed. A
+table may hold a million results, so keys and values are plain bytes to save memory.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Schedule the hashing of each server's state, and compare the digests between servers (I8).
 
-A digest point is the state at a multiple of an interval of log time: the state after the last batch with an earlier
-timestamp. The log alone determines these points, so all servers choose the same ones without coordination. An idle
-log reaches them too, because log time advances between batches.
+Log time, the clock that timestamps batches, is divided into fixed intervals. At the end of each interval (a digest
+point), every server hashes the state that results from all earlier batches. The servers have the same log, so they hash
+the same state without coordinating. Log time advances even when nothing is written, so idle servers are compared too.
 """
 
 from __future__ import annotations
@@ -82,7 +82,8 @@ class DigestComparer:
     def outliers(self) -> list[str]:
         """Return the servers whose state digest differs from the majority's, or none if there is no majority.
 
-        The result may include this server. While the newest digests are still arriving, earlier ones are used.
+        The result may include this server. The digests come from the most recent point in the log at which a majority
+        of all servers agreed and at least one disagreed.
         """
         differing = self.differing()
         if not differing:

@@ -2,13 +2,13 @@
 
 The shell must carry them out in the order in which they are returned:
 
-    Persist      Write durably, in order and from a single writer, then call `persisted(serial)`. If
+    PersistWrite Write durably, in order and from a single writer, then call `persisted(serial)`. If
                  `write.truncate_after` is set, first export the removed batches to a quarantine file. A failed
                  write must end the process.
-    Publish      Send the frame to every subscriber of the batch stream. It may be lost.
-    Emit         Send the beacon on the beacon stream. It may be lost.
-    Tell         Send the message to one data node or to the witness. It may be lost.
-    Answers      Send each answer to its waiting client. The answers depend only on committed state.
+    PublishFrame Send the frame to every subscriber of the batch stream. It may be lost.
+    EmitBeacon   Send the primary's heartbeat to the backups. It may be lost.
+    SendMessage  Send the message to one data node or to the witness. It may be lost.
+    SendAnswers  Send each answer to its waiting client. The answers depend only on committed state.
     Committed    Pass the batches to the read models. They arrive in order and once each, except for those that
                  the log had already marked as committed at startup.
     RoleChanged  Log the change and update the metrics.
@@ -64,9 +64,9 @@ class ClientAnswer(NamedTuple):
 class SendAnswers:
     """Replies that are ready to be sent to clients.
 
-    For writes, `batch` is the newly committed batch that contains every answer's `seq`, and `sealed_us` is when it was
-    sealed, in µs since boot. For reads, `batch` is None and the shell must look up each `seq`. `copies` is the number
-    of nodes that currently store the data durably.
+    For replies to writes, `batch` is the newly committed batch that contains their events, and `sealed_us` is when it
+    was closed for writing, in µs since boot. For replies to reads, `batch` is None, and the caller looks up each
+    reply's event in the log. `copies` is the number of nodes that currently store the data durably.
     """
 
     batch: Batch | None

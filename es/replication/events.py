@@ -45,10 +45,10 @@ class ClockAnomaly(NamedTuple):
 
 
 class ReadConfirmed(NamedTuple):
-    """A no-op whose commit proves that the server was still primary when it received a read.
+    """An empty event, written so that a server can confirm that it is still the primary before it answers a read.
 
-    It is written only to logs stored by an external service (`es.external_log`), and only if the batch has no other
-    event.
+    If the event commits, no other server had taken over when the read arrived. It is needed only if an external service
+    stores the log (`es.external_log`), and only if the batch has no other event.
     """
 
 

@@ -15,7 +15,8 @@ from es.replication.events import OutageExtended
 class Fold:
     """The state of all applications after event `seq`.
 
-    On a primary, `seq` can be ahead of the commit point. This class implements `es.log.snapshot.Projection`.
+    A primary applies events before they commit, so its state may include uncommitted events. This class implements
+    `es.log.snapshot.Projection`.
     """
 
     name = "state"

@@ -12,7 +12,11 @@ CLOCK_JUMP_US = 1_000_000
 
 @dataclass(slots=True)
 class LogClock:
-    """A clock that starts at an anchor time and advances with the boot clock, ignoring wall clock jumps (R13)."""
+    """The clock that timestamps a primary's batches (R13).
+
+    It reads the wall clock once, at the start, and then advances with the monotonic boot clock. Later changes to the
+    system time therefore do not affect it.
+    """
 
     anchor_boot_us: int
     anchor_ts_us: int

@@ -29,7 +29,7 @@ LAYOUT_CHARS_MAX = 1_024
 NUMBER_END = 1 << 53
 """The exclusive upper limit for epochs, sequence numbers and times. As a log time, it is in the year 2255.
 
-Larger numbers are rejected, because they could leave no room for a successor.
+Larger numbers are rejected, so that a faulty peer cannot push a counter to where incrementing it would overflow.
 """
 
 
@@ -44,15 +44,16 @@ class Member(NamedTuple):
 
 
 ENGINE = Member("engine", "log")
-"""The member that represents an external engine (`es.external_log`). It is always in sync with the primary."""
+"""The member that represents an external log service (`es.external_log`). It is always in sync with the primary."""
 
 
 class Register(NamedTuple):
     """The cluster configuration stored by the witness: the epoch, its primary and the in-sync members.
 
-    Every change is a compare-and-swap that increments `epoch`. `author` identifies the process run that requested the
-    change, and only that run may lead the epoch. Otherwise a restarted node could resume an epoch that it had started
-    before the restart (R6).
+    Every change is a compare-and-swap that increments `epoch`. `author` identifies the server process that requested
+    the change, and only that process may act as primary in the epoch. A primary that restarts must therefore start a
+    new epoch. It may have lost batches that it had already sent, and must not write different ones under the same epoch
+    and sequence numbers (R6).
     """
 
     cluster_id: str
@@ -69,7 +70,7 @@ class Register(NamedTuple):
 
 
 class Frame(NamedTuple):
-    """Primary → backup: one batch, possibly uncommitted, and the primary's commit point. Only `batch` is stored."""
+    """Primary → backup: one batch to store, possibly uncommitted, and the number of the last committed event."""
 
     cluster_id: str
     sender_epoch: int
@@ -80,7 +81,8 @@ class Frame(NamedTuple):
 class Beacon(NamedTuple):
     """Primary → backup: a periodic heartbeat, sent on its own socket.
 
-    The sender is the primary of `register.epoch`, and its log ends at `head_seq`.
+    It carries the current membership record (`register`) and the end of the primary's log (`head_seq`, `head_hash`),
+    from which a backup can tell whether it has missed any batches.
     """
 
     register: Register
@@ -140,9 +142,10 @@ class Batches(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """Primary → backup: the reply to Fetch if the primary's log has no batch with `asked_hash` at that position.
+    """Primary → backup: the reply to Fetch if the backup's log differs from the primary's.
 
-    `seq` and `hash` identify the primary's last batch boundary at or before that position.
+    `asked_hash` repeats the hash in the request. `seq` and `hash` identify the primary's last batch that ends at or
+    before the requested position, so that the backup can retry from there.
     """
 
     cluster_id: str
@@ -153,9 +156,10 @@ class Mismatch(NamedTuple):
 
 
 class RolledBack(NamedTuple):
-    """Primary → backup: `member` acknowledged events up to `seq` but has now fetched earlier ones (R2).
+    """Primary → backup: a warning that the backup has requested events that it had already acknowledged (R2).
 
-    Unless the fetch was merely delayed, its disk has lost data, and it must not continue with this data directory.
+    `member` had acknowledged all events up to `seq`. If it still has them, the request was merely delayed. Otherwise
+    its disk has lost data, and it must halt.
     """
 
     cluster_id: str
@@ -232,8 +236,8 @@ class Granted(NamedTuple):
 class CompareAndSwap(NamedTuple):
     """Server → witness: a request to replace the membership record (`Register`) if its epoch is still `epoch`.
 
-    `said_us` echoes the timestamp of the latest Registered that this process has received. The witness uses it to
-    reject delayed requests (R16).
+    `said_us` repeats the timestamp of the last reply that this process received from the witness. The witness compares
+    it with its own clock, and rejects a request that is too old (R16).
     """
 
     cluster_id: str

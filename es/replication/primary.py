@@ -49,7 +49,7 @@ from es.replication.messages import (
 )
 
 DISKS_HEARD_MAX = 4
-"""The number of incarnations tracked per node and epoch, besides required members. The oldest is evicted first."""
+"""The number of disk ids tracked per node and epoch, besides those that commits wait for. The oldest is dropped."""
 
 MEMBERS_HEARD_MAX = 2 * DISKS_HEARD_MAX * MEMBERS_MAX
 """The total number of members tracked per epoch. Messages from further members are ignored."""
@@ -60,7 +60,7 @@ BATCH_ROOM_BYTES = 2 * ENTRY_BYTES_MAX
 
 @dataclass(slots=True)
 class InFlightBatch:
-    """A sealed batch that has not committed yet, and the replies to send when it does."""
+    """A batch that has been sent to the disk and the backups but is not committed yet, with its pending replies."""
 
     batch: Batch
     sealed_us: int
@@ -69,7 +69,7 @@ class InFlightBatch:
 
 @dataclass(slots=True)
 class PendingRead:
-    """A reply without events of its own, held until event `needs_seq` has committed."""
+    """A reply to a request that wrote nothing, held until the state that it read (event `needs_seq`) has committed."""
 
     needs_seq: int
     answer: ClientAnswer
@@ -174,7 +174,10 @@ class PrimaryRole:
         return self._open(now)
 
     def _open(self, now: ClockReading) -> BatchBuilder:
-        """Open a batch, starting with any timer events that are due. All its decisions use its timestamp (R13)."""
+        """Start a new batch, beginning with any timer events that are due, such as expired holds.
+
+        Every request added to the batch is decided as of the batch's timestamp (R13).
+        """
         batch = self._new_batch(now)
         jump_us = self.clock.jump_us(now)
         if jump_us:
@@ -195,7 +198,7 @@ class PrimaryRole:
     def _extend_deadlines(self, batch: BatchBuilder) -> None:
         """Log an event that postpones all deadlines by the accumulated outage time, if any.
 
-        It must precede the expiries in the batch (R13).
+        Call this before adding timer events to the batch, so that nothing expires because of the outage (R13).
         """
         if self._pending_extension_us:
             self._record_own(batch, OutageExtended(self._pending_extension_us))
@@ -219,9 +222,10 @@ class PrimaryRole:
     # -- batches
 
     def flush(self, now: ClockReading) -> None:
-        """Seal the open batch, unless a write is in progress or too many batches are uncommitted.
+        """Close the batch that is collecting requests, and send it to the disk and the backups.
 
-        Requests that arrive in the meantime join the open batch (group commit).
+        The batch stays open while a disk write is in progress or too many batches are uncommitted. Requests that arrive
+        in the meantime join it and share one write (group commit).
         """
         batch = self.open_batch
         if batch is None:
@@ -243,7 +247,7 @@ class PrimaryRole:
         node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
     def on_persisted(self, now: ClockReading) -> None:
-        """Advance the commit point after a completed write, and seal the open batch if possible."""
+        """Handle a completed disk write: commit the batches that are now replicated, and start writing the next one."""
         self._advance(now)
 
     # -- committing
@@ -266,10 +270,11 @@ class PrimaryRole:
         return copies(self.node.me, seq, self._heard_beside_required(), self._acked())
 
     def _heard_beside_required(self) -> set[Member]:
-        """Return the members that commits wait for, plus any other disks (incarnations) of their nodes in this epoch.
+        """Return the members that commits wait for, plus the same nodes under any other disk id seen in this epoch.
 
-        The primary cannot tell which incarnation is a node's current disk, so the node counts as a copy only once all
-        of them have acknowledged.
+        A member is a node with one particular disk, so a node whose disk was replaced can appear twice. The primary
+        cannot tell which disk is the current one. It therefore counts the node as holding a copy of an event only after
+        all of its disks have acknowledged the event.
         """
         required = self.required
         nodes = {member.node for member in required}
@@ -278,9 +283,9 @@ class PrimaryRole:
     def _advance(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).
 
-        Nothing commits until the current membership record (`Register`) is durable on this node. Otherwise, commits
-        made under it could be lost if the witness lost its copy (R10). Replies are released only here and in
-        `_release_reads`.
+        Nothing commits until this node has stored the current membership record (`Register`). A witness that loses its
+        disk is rebuilt from the servers' copies of that record, and an outdated copy could let a server become primary
+        without the committed events (R10). Replies are released only here and in `_release_reads`.
         """
         node = self.node
         acked = self._acked()
@@ -312,7 +317,11 @@ class PrimaryRole:
         self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
 
     def may_read(self, now_us: int) -> bool:
-        """Return whether reads are safe (R7): every backup that commits wait for, if any, has granted a valid lease."""
+        """Return whether this primary may answer reads without the risk that another server has taken over (R7).
+
+        A backup that acknowledges a heartbeat promises not to take over for a short time (a lease). Reads are safe
+        while every backup that commits wait for has an unexpired lease.
+        """
         if not self.opened:
             return False
         newest = now_us - self.node.timing.lease_us
@@ -326,9 +335,9 @@ class PrimaryRole:
     def _hear(self, member: Member) -> PeerProgress | None:
         """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
 
-        If a node uses a different disk id (incarnation) from the in-sync one, its disk was replaced, since an older
-        disk could not know this epoch. Delayed messages from the replaced disk no longer count, because its copy is
-        gone (R1).
+        A member is a node with one particular disk. If an in-sync node shows up with a different disk id, its disk has
+        been replaced. Delayed messages from the old disk are ignored from then on, because the data that they
+        acknowledge no longer exists (R1).
         """
         node = self.node
         assert node.register is not None
@@ -348,10 +357,10 @@ class PrimaryRole:
         return peer
 
     def _forget_oldest_of(self, node: str) -> None:
-        """Drop the oldest progress record of `node` that commits do not wait for, if it has too many records.
+        """Limit the progress records kept for `node` by dropping its oldest one, if it has too many.
 
-        There is one record per disk id (incarnation). The limit is per node, so a node that invents ids cannot evict
-        another node's records.
+        A node gets a new record whenever it reports a new disk id. Records that commits depend on are never dropped.
+        The limit applies to each node separately, so a faulty node cannot displace the records of the others.
         """
         extra = [member for member in self.peers if member.node == node and member not in self.required]
         if len(extra) >= DISKS_HEARD_MAX:
@@ -432,7 +441,8 @@ class PrimaryRole:
     def _seek_heir(self, now: ClockReading) -> None:
         """Once a handover has drained all requests, send a heartbeat to find a backup that has the whole log.
 
-        Earlier acknowledgements do not count, because the backup's disk may have lost data since.
+        Only replies to this or a later heartbeat can select the successor. An older reply is not enough, because the
+        backup's disk may have lost data since it was sent.
         """
         if self.leaves and self._heir_asked_us is None and self._is_quiet:
             self._heir_asked_us = now.boot_us
@@ -447,17 +457,20 @@ class PrimaryRole:
             self.heir = ack.member.node
 
     def on_leaving(self, member: Member, now_us: int) -> None:
-        """Start removing a member that is shutting down. Commits wait for it until the witness confirms (R12)."""
+        """Ask the witness to remove a backup that is shutting down from the in-sync set (R12).
+
+        Commits keep waiting for that backup until the witness confirms its removal.
+        """
         self._left.add(member)
         self._change_in_sync(now_us)
 
     # -- the in-sync set
 
     def _consider_pending(self, member: Member, now_us: int) -> None:
-        """Start adding `member` to the in-sync set, if it is responsive and nearly caught up (R4).
+        """Start adding the backup `member` to the in-sync set, if it is responsive and nearly caught up (R4).
 
-        Commits wait for it from now on, and it joins the in-sync set once it reaches the current head. The proposed set
-        is persisted locally before it is sent to the witness (R10).
+        From now on, commits also wait for this backup, so it cannot fall behind again. The witness is asked to add it
+        once it has every event written so far and the proposed set is stored on the local disk (R10).
         """
         node = self.node
         assert node.register is not None
@@ -474,8 +487,8 @@ class PrimaryRole:
     def _change_in_sync(self, now_us: int) -> None:
         """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
 
-        Members that have shut down or had their disk replaced are removed without waiting for the `shrink` timeout. The
-        request is repeated, and commits keep waiting for a joining member, until this node learns of a higher epoch.
+        A backup that has shut down or had its disk replaced is removed without waiting for the `shrink` timeout. The
+        request or its reply may be lost, so it is repeated until this node learns of a newer epoch.
         """
         node = self.node
         assert node.register is not None
@@ -545,9 +558,10 @@ class PrimaryRole:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _stalled_for(self, now_us: int) -> int:
-        """Return how long commits or this process have been blocked, or 0 if within the `stall` timeout.
+        """Return how long service has been interrupted by a slow commit or by a pause of this process, in µs.
 
-        Time that has already been added to the deadlines is not counted again.
+        Deadlines are postponed by this amount, so time for which they were already postponed is left out. An
+        interruption within the `stall` timeout counts as 0.
         """
         stalled_since_us = min(self._ticked_us, self.flights[0].sealed_us if self.flights else now_us)
         stalled_us = now_us - max(stalled_since_us, self._stall_counted_us)
@@ -562,8 +576,9 @@ class PrimaryRole:
     def _emit_beacon(self, now: ClockReading) -> None:
         """Send the backups a heartbeat (`Beacon`), unless the disk is stalled (R9).
 
-        Members cannot acknowledge heartbeats that were not sent, so a stall restarts their timeouts. Otherwise the
-        primary would remove the very backup that should take over (R3).
+        While no heartbeats are sent, the backups have nothing to acknowledge, so their timeouts are restarted.
+        Otherwise a primary with a stalled disk would remove a healthy backup from the in-sync set, and that backup
+        could no longer take over (R3).
         """
         node = self.node
         assert node.register is not None
@@ -582,8 +597,8 @@ class PrimaryRole:
     def _may_expire(self, now_us: int) -> bool:
         """Return whether a batch may be opened only to log timer events, such as expired holds.
 
-        The primary must be serving, and neither stalled nor handing over. No batch may be open or in flight: an open
-        batch already includes the due expiries, and an extra batch would make the next request wait for two commits.
+        The primary must be serving, and neither stalled nor handing over. It must also be idle. A busy primary logs
+        timer events at the start of its next batch anyway, and a separate batch would only delay requests.
         """
         is_idle = self.opened and self.open_batch is None and not self.flights
         return is_idle and not self.leaves and not self._stalled_for(now_us)
@@ -603,10 +618,10 @@ class PrimaryRole:
             self.node.save_commit_if_idle(now.boot_us)
 
     def _wake(self, now: ClockReading) -> None:
-        """Detect that the process was paused, and compensate for it.
+        """Detect that this process was paused, for example by SIGSTOP, and adjust its timers.
 
-        No messages could be read during the pause, so restart the members' timeouts (R3) and extend the deadlines
-        (R13).
+        It could not read messages during the pause. The backups' timeouts are therefore restarted (R3), and application
+        deadlines are postponed by the length of the pause (R13).
         """
         if now.boot_us - self._ticked_us > self.node.timing.stall_us:
             self._owe(self._stalled_for(now.boot_us), now)

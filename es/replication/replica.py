@@ -189,7 +189,8 @@ class Replica:
     def _is_witness_silent(self) -> bool:
         """Whether the witness has left heartbeats unanswered for the failover timeout (`grace`).
 
-        Heartbeats are counted rather than timed, so a pause of this process does not count as silence.
+        The duration is computed from the number of unanswered heartbeats, not from the clock. Otherwise a pause of this
+        process would be mistaken for a failure of the witness.
         """
         return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
@@ -212,8 +213,8 @@ class Replica:
     def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
         """Submit a client's request.
 
-        Return None if the reply will follow as an effect; it never does if this node loses the primary role first. Any
-        other result is a rejection by the kernel or the application, and the request had no effect.
+        Return None if the request was accepted. Its reply follows in a `SendAnswers` effect, unless this node stops
+        being primary first. Any other return value is a rejection, and the request had no effect.
         """
         if self.leading is None or self.leading.leaves or self.role is Role.HALTED:
             register = self.node.register
@@ -222,7 +223,7 @@ class Replica:
         return self.leading.submit(waiter, application, command, now)
 
     def flush(self, now: ClockReading) -> list[Effect]:
-        """Seal the submitted requests into a batch if possible. Call this at the end of each loop iteration."""
+        """Start writing the submitted requests as one batch, if possible. Call this after each event loop iteration."""
         if self.leading is not None and self.leading.open_batch is not None:
             self.leading.flush(now)
         return self._effects() if self.node.out else []
@@ -352,10 +353,10 @@ class Replica:
         return True
 
     def _follows(self, epoch: int, sender: str) -> BackupRole | None:
-        """Return the backup role if a message from `sender` in `epoch` should be accepted, or None.
+        """Return this node's `BackupRole` if it should handle a message from `sender` in `epoch`, otherwise None.
 
-        Only the current epoch's primary is accepted. Messages from an epoch below the one that this node has promised
-        to follow are ignored, including replies to Fetch (R2).
+        Only messages from the current epoch's primary are handled. Once this node has begun a takeover, it ignores the
+        old primary too, even its replies to earlier requests (R2).
         """
         if epoch < self.node.promised:
             self.node.ignore("stale epoch")
@@ -370,7 +371,9 @@ class Replica:
         return None
 
     def _leads(self, epoch: int) -> PrimaryRole | None:
-        """Return the primary role if this node leads `epoch`, or None. Acknowledgements count only in their epoch (R1).
+        """Return this node's `PrimaryRole` if it is the primary of `epoch`, otherwise None.
+
+        Acknowledgements from backups pass this check, so those from another epoch never count toward a commit (R1).
         """
         if self.leading is None:
             self.node.ignore("not leading")
@@ -419,9 +422,9 @@ class Replica:
     def _believes(self, sender: str, now: ClockReading) -> bool:
         """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
 
-        This is allowed only while the witness is silent. A backup then trusts its current primary, or any node if that
-        primary is silent too. A node that its own membership record names as primary always waits for the witness,
-        without which no other node can add it to the in-sync set.
+        Normally the witness must confirm a new epoch, so this is allowed only while the witness is not responding. A
+        backup then trusts the primary that it already follows or, if that primary is silent too, any server. A former
+        primary that has not yet learned of a successor always waits for the witness.
         """
         node, following = self.node, self.following
         if following is None or (node.register is not None and following.primary is None):
@@ -432,7 +435,8 @@ class Replica:
     def _on_rolled_back(self, notice: RolledBack) -> None:
         """Halt if this node's disk has lost events that it acknowledged (R2).
 
-        Otherwise, as an in-sync member, it could become primary without those events.
+        The witness may still list this node as in sync. If it kept running, it could become primary and those events
+        would be lost.
         """
         if notice.member == self.node.me and notice.seq > self.node.chain.durable.seq:
             self._halt("ROLLED_BACK", f"this disk acknowledged up to {notice.seq} and has forgotten part of it")
@@ -460,7 +464,8 @@ class Replica:
     def _step_down(self, heir: str, now: ClockReading) -> None:
         """Stop acting as primary, then notify the successor.
 
-        The order matters, because the successor takes over without waiting for read leases to expire (R11).
+        The successor starts accepting writes as soon as it is notified. If this node were still answering reads then,
+        it could return stale data (R11).
         """
         node = self.node
         self._move("the lead was handed over")
@@ -472,8 +477,10 @@ class Replica:
     def _awaits_heir(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
 
-        Meanwhile it sends no heartbeats, so the witness considers it silent. It may reclaim the primary role after the
-        failover timeout (`grace`), unless it is shutting down: it would then exit as the only in-sync member.
+        While it waits, it sends no heartbeats to the witness, so that the witness allows the takeover. If no server
+        takes over within the failover timeout (`grace`), this node stops waiting and may become primary again. A node
+        that is shutting down keeps waiting: becoming primary would make it the only in-sync server just before it
+        exits, and no other server could then take over.
         """
         node, following = self.node, self.following
         if self._left_epoch != node.epoch or (following is not None and following.primary is not None):
@@ -503,7 +510,8 @@ class Replica:
     def _beat_if_due(self, now: ClockReading) -> None:
         """Send the witness a heartbeat if one is due.
 
-        It is aligned with the primary's heartbeats to its backups (`Beacon`), so that both share one wake-up.
+        It may be sent slightly early, together with the heartbeat between primary and backup (`Beacon`), so that the
+        process wakes up once for both.
         """
         timing = self.node.timing
         if now.boot_us < self._next_heartbeat_us:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 class IntervalConstraint(NamedTuple):
     """The constraint that interval `lesser` is shorter than `greater`, or equal to it if `equal_allowed`.
 
-    The interval names have no unit suffix.
+    Both are names of `Timing` fields without the `_us` suffix, such as "lease".
     """
 
     lesser: str
@@ -57,8 +57,8 @@ class Timing:
     def heartbeat_us(self) -> int:
         """The interval between heartbeats to the witness.
 
-        It is twice `beacon_us`, or just `beacon_us` if fewer than four heartbeats would otherwise fit in the failover
-        timeout (`grace_us`).
+        It is normally twice the interval of the primary's heartbeats to its backups (`beacon_us`). With a short
+        failover timeout (`grace_us`) it equals `beacon_us`, so that a few lost heartbeats do not look like a failure.
         """
         return self.beacon_us if 8 * self.beacon_us > self.grace_us else 2 * self.beacon_us
 

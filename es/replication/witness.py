@@ -79,7 +79,7 @@ class Witness:
         self.changes = 0
 
     def step(self, message: Message, now_us: int) -> list[WitnessEffect]:
-        """Handle a server's message and return the effects. Every valid request gets the current membership record."""
+        """Handle a server's message and return the effects. Replies include the current membership record."""
         register = self.register
         if register is None:
             return self._ignore("empty witness")
@@ -122,16 +122,19 @@ class Witness:
         return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
     def _lives(self, primary: Member, now_us: int) -> bool:
-        """Return whether the primary may be alive. A restarted witness assumes so for one failover timeout."""
+        """Return whether the primary has been heard from within the failover timeout.
+
+        A witness that has just started has not heard from anyone, so it measures the timeout from its own start.
+        """
         heard_us = max(self.started_us, self.heard_us.get(primary, self.started_us))
         return now_us - heard_us < self.timing.grace_us
 
     def _compare_and_swap(self, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
         """Replace the membership record (`Register`) and increment its epoch, if the request is valid.
 
-        The sender must be in sync and name itself as primary. The request must echo a witness timestamp less than
-        `grace` old, because a delayed request could come from a node that has since lost its disk (R16). A backup may
-        take over only if the primary has been silent toward the witness too (R5).
+        The sender must be in sync and must name itself as primary. A backup may take over only if the witness has not
+        heard from the current primary for the failover timeout (R5). A request older than that timeout is rejected,
+        because its sender may have lost its disk in the meantime (R16).
         """
         is_takeover = swap.member != register.primary
         refusal: WitnessWhy | None = (
@@ -196,9 +199,11 @@ def newest_known(known: Iterable[KnownRegisters]) -> Register | None:
 
 
 def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
-    """Return the servers that could have replaced the newest known membership record (R10).
+    """Return the servers whose disks must be consulted before a lost witness is rebuilt (R10).
 
-    These are its in-sync members, plus those of any proposed record with a higher epoch.
+    Only an in-sync server can change the membership record, so only such a server can know a newer one than `known`
+    contains. The result is the in-sync servers of the newest known record, plus those of any later proposal, which the
+    witness may have accepted.
     """
     newest = newest_known(known)
     if newest is None:
@@ -210,11 +215,11 @@ def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
 def seeded(known: Collection[Register]) -> Register:
     """Rebuild the membership record (register) for a witness that has lost its own (R10).
 
-    `known` holds the data nodes' registers, and the witness's old one if available. It must include the register of
-    every member in `may_have_changed`, which ensures that no node has acted on a newer one. The result starts a new
-    epoch, so that messages from the lost witness have no effect.
+    `known` holds the servers' copies of the record, and the witness's old copy if available. The caller must include
+    the copy of every server that `may_have_changed` returns, or the newest record could be missed. The result starts a
+    new epoch, so that delayed messages from the lost witness are ignored.
 
-    Raise ValueError if two registers of the newest epoch differ, which means that the history has forked.
+    Raise ValueError if two records of the newest epoch differ, which means that the history has forked.
     """
     newest = max(known, key=lambda register: register.epoch)
     if any(register.epoch == newest.epoch and register != newest for register in known):
