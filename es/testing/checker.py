@@ -86,8 +86,8 @@ class InvariantChecker:
     def on_batch(self, batch: Batch, read_us: int) -> None:
         """Check that (epoch, seq) always identifies the same batch (I2), and record when the batch was created.
 
-        `read_us` is the real time of the clock reading with which the batch was sealed. If the process froze between
-        reading and sealing, that is the time before the freeze. It is stored in `born_us`, by batch hash.
+        `read_us` is the simulation time at which the primary last read its clock before it closed the batch. It is used
+        as the creation time, even if the process was paused between those two steps.
         """
         self.born_us.setdefault(batch.hash, read_us)
         if self.born.setdefault((batch.epoch, batch.first_seq), batch.hash) != batch.hash:
@@ -115,7 +115,7 @@ class InvariantChecker:
     def on_copies(self, node: str, copies: int, needed: int, holders: int) -> None:
         """Check the number of copies reported in a reply (I5).
 
-        It must be at least the `needed` count and at most the number of disks that really hold the batch.
+        It must be at least `needed`, and at most the number of disks that really hold the batch.
         """
         if not needed <= copies <= holders:
             raise InvariantViolation(
@@ -160,10 +160,11 @@ class InvariantChecker:
         self._refold(replicas, log)
 
     def _check_time(self, log: EventLog) -> None:
-        """Check that log time never advances faster than real time between any two batches (R13).
+        """Check that batch timestamps never advance faster than real time between any two batches (R13).
 
-        Logged outage extensions and the minimum step of 1 µs per batch are subtracted first. A batch's timestamp is
-        assumed to be read no earlier than the clock reading that sealed the previous batch.
+        Two legitimate jumps are subtracted first: logged outages, and the 1 µs by which each timestamp must exceed the
+        previous one. The exact moment at which a timestamp was taken is unknown, so the check uses the earliest
+        possible one: the creation of the previous batch.
         """
         slowest_us: float = math.inf
         extended_us = before_us = 0

@@ -210,7 +210,11 @@ class SimulatedCluster(SimulatedWorld):
         self._carry_out(node, node.replica.step(self._over_the_wire(message), sender, self.clock(node.name)))
 
     def _over_the_wire(self, message: Message) -> Message:
-        """Return the message as received. One in `PACKED_EVERY` runs encodes and decodes it, to test the codec."""
+        """Return a message as its receiver gets it.
+
+        For one seed in `PACKED_EVERY`, every message is encoded and decoded, to test the codec. Other simulations skip
+        that step for speed.
+        """
         if self.seed % PACKED_EVERY:
             return message
         arrived = unpack(pack(message))
@@ -379,7 +383,10 @@ class SimulatedCluster(SimulatedWorld):
             self.checker.on_primary(node.name, epoch, node.replica)
 
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
-        """Handle a halt. It is a violation unless the node's disk lost durable writes and must be rebuilt."""
+        """Handle a node that stopped itself with a fatal error.
+
+        This is expected if its disk lost durable writes and must be rebuilt. Any other halt is an invariant violation.
+        """
         if halt.code != "ROLLED_BACK" or not node.disk.forgot:
             raise InvariantViolation("halt", f"{node.name} halted: {halt.code}: {halt.sentence}")
         node.disk.refused = halt.sentence

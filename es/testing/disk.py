@@ -100,8 +100,8 @@ class SimulatedDisk:
     def held(self, batch: Batch, or_before: bool) -> bool:
         """Return whether the disk reports this batch as durable, or did so before it lost writes.
 
-        With `or_before`, also check all earlier incarnations. Their acknowledgements may be in flight, or waiting for
-        the primary's own disk, for longer than it takes to replace a disk.
+        With `or_before`, also check the node's earlier disks, which have since been replaced. The primary may still
+        count an acknowledgement that such a disk sent before it was replaced.
         """
         return any(log.holds(batch) for log in (*self._reported_durable(), *(self.replaced if or_before else ())))
 

@@ -58,7 +58,10 @@ class CoverageCluster(FaultyCluster):
         super()._role_changed(node, change)
 
     def _halted(self, node: SimulatedNode, halt: Halt) -> None:
-        """Count the halt, which is the only transition without a `RoleChanged` effect. Processes start as followers."""
+        """Count a node's transition to the halted role.
+
+        It must be counted here because, unlike other transitions, it emits no `RoleChanged` effect.
+        """
         self.transitions[self._roles.get((node.name, node.lives), FOLLOWING), "it must not go on"] += 1
         super()._halted(node, halt)
 

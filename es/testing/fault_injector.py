@@ -345,9 +345,10 @@ class FaultInjector:
         return FOREVER_US
 
     def _bring_back_if_needed(self, name: str) -> None:
-        """Restart a node that was meant to stay down, if its peer has dropped out of the in-sync set.
+        """Restart a node that was meant to stay down, if the other server is no longer in sync.
 
-        That can happen after a delayed compare-and-swap at the witness or after disk corruption.
+        The other server cannot become primary, so the cluster would otherwise never recover. It can drop out of sync
+        through disk corruption, or through a delayed membership change at the witness.
         """
         cluster = self.cluster
         if cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
@@ -387,10 +388,11 @@ class FaultInjector:
         return rebuilt_us
 
     def _corrupt_and_start(self, name: str) -> None:
-        """Corrupt a stopped node's disk if that is safe, and try to start it.
+        """Corrupt a stopped node's disk, unless that could destroy the only complete log, and try to start the node.
 
-        It is unsafe while the witness is saving the node's membership change, which may make it the only in-sync
-        member. A request still queued at a paused witness is harmless, because it is too old to be accepted (R16).
+        The disk is left intact while the witness is saving a membership change requested by this node, because the
+        change may make it the only in-sync server. A request that is still queued at a paused witness does not matter:
+        it will be rejected as too old (R16).
         """
         cluster = self.cluster
         is_down = cluster.nodes[name].replica is None
@@ -407,7 +409,8 @@ class FaultInjector:
     def _lying_disk(self) -> int | None:
         """Make a backup's disk report cached writes as durable, then cut its power.
 
-        The backup must not lead before the loss is detected, which holds while the primary is alive and reachable.
+        The backup loses writes that it has acknowledged, so it must not become primary before the loss is detected.
+        This fault therefore requires a running, reachable primary, which detects the loss.
         """
         cluster = self.cluster
         active = cluster.active()

@@ -77,10 +77,10 @@ class ReadProbeMachine:
 
 
 class FrozenLoopIteration(NamedTuple):
-    """An event loop iteration that was frozen after reading the clock.
+    """An event loop iteration during which the process was paused, just after it read the clock.
 
-    It took `reading` at `read_us` and resumes at `thaws_us`. It then drains the `ready` sources in order; other sources
-    wait for the next iteration.
+    `reading` is that clock reading, taken at simulation time `read_us`. The process resumes at `thaws_us` and reads the
+    input sources in `ready`, in order. Other sources wait for the next iteration.
     """
 
     read_us: int
@@ -91,9 +91,9 @@ class FrozenLoopIteration(NamedTuple):
     def is_old_for(self, source: str, now_us: int) -> bool:
         """Return whether input from `source` at `now_us` is processed with the clock reading from before the freeze.
 
-        A server reads the clock again for each source, so only the first source can be affected, and only while it is
-        being drained. That matters only for requests: peer links read the clock again after draining, and a completed
-        write never releases a request that was drained after its clock reading.
+        A server reads the clock again before each input source, so only the first source after the freeze can see the
+        outdated time. The simulation models this only for client requests. Messages from peers are handled with a new
+        clock reading, and a completed disk write answers only requests that arrived before its own reading.
         """
         return source == REQUESTS and self.ready[0] == source and now_us < self.thaws_us + SLOT_US
 

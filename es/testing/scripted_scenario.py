@@ -235,8 +235,8 @@ class ScriptedCluster(FaultyCluster):
 def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> str:
     """Run a script and return it with the trace inserted after each command.
 
-    The first vocabulary is used unless the script names another application. Raise `InvariantViolation` if an invariant
-    is broken and `ValueError` for an unknown command.
+    The script may name the application whose commands it uses; the default is the first one supplied. Raise
+    `InvariantViolation` if an invariant is broken and `ValueError` for an unknown command.
     """
     vocabulary = vocabularies[0]
     cluster: ScriptedCluster | None = None

@@ -47,7 +47,7 @@ class ChatLoad(RetryingClients):
         self.epochs: dict[str, int] = {}
 
     def next_command(self, client: RetryingClient) -> RegistryCommand:
-        """Return a random command on the client's own or the shared users and groups."""
+        """Return a random command that creates, deletes or changes chat users and groups, or starts a lock epoch."""
         own = f"{client.name}.{client.number}"
         group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
         candidates: Sequence[Request] = [

@@ -36,8 +36,8 @@ FORGOTTEN = {commands.TERM_CLOSED, commands.UNKNOWN_TRANSACTION}
 class ClientJournal:
     """The requests and replies of every transaction, keyed by (faculty id, transaction id).
 
-    Raises `InvariantViolation` as soon as a reply contradicts an earlier one (I5) or the real-time order of requests
-    (I6).
+    Raises `InvariantViolation` as soon as a reply contradicts an earlier one (I5), or places a request before one that
+    had already been answered when it was sent (I6).
     """
 
     def __init__(self) -> None:
@@ -103,7 +103,11 @@ class ClientJournal:
             _expect((answer, seq) == first, command, (answer, seq), first)
 
     def _check_closing(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
-        """Check that a term is closed exactly once. UNKNOWN_TERM is valid only if the term was unused when asked."""
+        """Check the reply to a command that closes a term.
+
+        Every successful reply for a term must be identical. The error UNKNOWN_TERM is allowed only if no request for
+        that term had been answered when the command was sent.
+        """
         assert isinstance(answer, TermResult)
         if answer.status == commands.ACCEPTED:
             first = self._closed.setdefault(command.term, (answer, seq))
@@ -112,14 +116,16 @@ class ClientJournal:
         _expect(unknown or answer.status == commands.ACCEPTED, command, answer)
 
     def _check_proposal(self, command: Any, transaction: Transaction, proposal: Proposal, seq: int | None) -> None:
-        """Check that a repeated proposal has the same rooms and sequence number. Its deadline may have been extended.
+        """Check that a retried request gets the same proposal, with the same rooms and sequence number.
+
+        Deadlines are not compared, because an outage postpones them.
         """
         self._check_seq(command, transaction, seq)
         first, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
         _expect((proposal[:4], seq) == (first[:4], first_seq), command, proposal, first)
 
     def _check_result(self, command: Any, transaction: Transaction, result: Any, seq: int | None) -> None:
-        """Check that a transaction always gets the same result, with the rooms of its proposal."""
+        """Check that retries of a transaction get the same result, and that the rooms granted are those proposed."""
         _expect(isinstance(result, Result) and (result.status, result.code) in ENDINGS, command, result)
         if ENDINGS[result.status, result.code] in ("Confirmed", "Rejected") and isinstance(command, Answer):
             self._check_seq(command, transaction, seq)
@@ -171,10 +177,10 @@ class ClientJournal:
             raise InvariantViolation("I5", f"replies referred to events that are not in the log: {reported or acts}")
 
     def _check_holds(self, log: EventLog) -> None:
-        """Check that every expired hold lasted at least `hold_ms` in real time (A9).
+        """Check that no proposal expired before its rooms had been held for `hold_ms` of real time (A9).
 
-        A hold starts no earlier than the clock reading that sealed the batch before its own, and ends at the reading
-        that sealed the batch with its expiry.
+        The exact start of a hold is unknown. It is therefore measured from the creation of the batch before the one
+        with the proposal, which is the earliest possible start, to the creation of the batch with the expiry.
         """
         held: dict[tuple[int, str | bytes], tuple[int, int]] = {}
         before_us = 0

@@ -48,8 +48,8 @@ CUT_US = (50_000, 1_200_000)
 class SimulatedProgram:
     """A simulated academic program that requests rooms from one faculty and occasionally changes its name.
 
-    `asking` is the outstanding request and `peer` is its connection. `rival` is a companion client that sends a
-    conflicting request with the same transaction id, and gives up without asking again.
+    `asking` is the outstanding request and `peer` identifies its connection. `rival` is a second client, used to test
+    conflicts: it sends a different request under this program's transaction id.
     """
 
     name: str

@@ -46,10 +46,11 @@ class FacultyJournal(ClientJournal):
         self.untouched.discard((transaction, request))
 
     def submitted(self, message: Reserve | Answer) -> bool:
-        """Record a faculty's reservation request or answer to a proposal; return whether it is the transaction's first.
+        """Record a request or an answer to a proposal that a faculty sends to a server.
 
-        Raise `InvariantViolation` if no program requested it, if it differs from an earlier message for the same
-        request, or if it changes the faculty's answer to the proposal.
+        Return True the first time that the transaction sends that type of message, and False for repeats. Raise
+        `InvariantViolation` if no program made the request, if a retry differs from the original, or if the faculty
+        changes its answer.
         """
         assert message.faculty_id is not None
         transaction = message.faculty_id, message.transaction_id
@@ -89,7 +90,7 @@ class FacultyJournal(ClientJournal):
     # -- replies
 
     def said(self, faculty_id: int, answer: Any, seq: int | None) -> None:
-        """Check a reply at the moment that a server's replica releases it, before it crosses the network."""
+        """Check a server's reply at the moment it is produced, before the network can delay or lose it."""
         self.check(self._command_of((faculty_id, answer.transaction_id), answer), answer, seq)
 
     def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
@@ -164,10 +165,11 @@ class FacultyJournal(ClientJournal):
     # -- the log
 
     def check_log(self, log: EventLog) -> None:
-        """Run the `ClientJournal` checks, then check every receipt and every logged request (A10).
+        """Check the final log against all replies that programs received (A10).
 
-        A receipt's epoch and hash must match the log. The logged request must be the one whose program got the result,
-        not one that was refused as UNAVAILABLE or as a conflict.
+        In addition to the `ClientJournal` checks, the epoch and hash in each reply's receipt must match the log. A
+        request that got a result must be logged with the same values. A request that was refused as UNAVAILABLE or as a
+        conflict must not be logged at all.
         """
         super().check_log(log)
         for receipt in self.receipts.values():

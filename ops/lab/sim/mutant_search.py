@@ -25,7 +25,8 @@ class MutantResult(NamedTuple):
     def row(self) -> dict[str, Any]:
         """Return this result as a table or JSON row.
 
-        `invariant` comes from the failing seed, or else from the first scripted scenario that failed.
+        The `invariant` column names the invariant that the bug violated. It is taken from the random simulation that
+        failed or, if none did, from the first scripted scenario that failed.
         """
         failures = [failure for failure in (self.seeded, *self.directed) if failure is not None]
         schedule = self.seeded.where if self.seeded is not None else None

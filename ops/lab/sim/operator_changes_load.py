@@ -90,7 +90,10 @@ class OperatorChangesLoad(RoomsLoad):
             self._ask(client, command)
 
     def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
-        """Choose a client's next step. NO_SUCH_ROOM ends the transaction, as the server does not log such requests."""
+        """Return a client's next command, or None to start a new transaction.
+
+        A request refused with NO_SUCH_ROOM gets no follow-up, because the server keeps no record of it.
+        """
         if getattr(answer, "code", None) == commands.NO_SUCH_ROOM:
             return None
         return super()._next_step(client, command, answer)

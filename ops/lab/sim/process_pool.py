@@ -20,7 +20,7 @@ TASKS_PER_PROCESS = 3
 TOLD_TO_END = (signal.SIGINT, signal.SIGTERM)
 
 _fork = get_context("fork")
-"""Always fork directly. With a fork server, workers would be tied to that server's lifetime instead of ours."""
+"""Workers exit when their parent does, so they must be forked from this process and not from a fork server."""
 
 Result = TypeVar("Result")
 

@@ -97,7 +97,10 @@ def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:
 
 
 def _show_coverage(tally: SuiteTotals) -> None:
-    """Print counts and fault coverage. List the cases never reached only if there were more runs than workloads."""
+    """Print event counts and which fault situations the simulations reached.
+
+    The situations never reached are listed only after several runs, since a short run misses most of them.
+    """
     click.echo(f"{tally.commands} commands before healing, {tally.faults} faults")
     for name in COUNTS_SHOWN:
         click.echo(f"  {tally.counts[name]:>10} {name}")

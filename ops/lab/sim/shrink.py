@@ -14,7 +14,10 @@ from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, run_schedule
 RUNS_MAX = 2_000
 SECONDS_MAX = 60.0
 DRAWS = 16
-"""Message timings to try per candidate. Removing a fault changes all later timing, which can hide the failure."""
+"""The number of random message timings to try for each smaller schedule.
+
+Removing a fault shifts all later messages, so the failure may reappear only with a different timing.
+"""
 
 
 class ScheduleRun(NamedTuple):

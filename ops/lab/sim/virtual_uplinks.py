@@ -18,7 +18,7 @@ Send = Callable[[str, bytes, bytes], bool]
 
 
 class VirtualDealerUplink(PersistentConnections):
-    """A faculty's simulated link to the servers in the asynchronous pattern: one persistent connection each."""
+    """A faculty's simulated link to the servers in the asynchronous pattern: one lasting connection per server."""
 
     def __init__(self, name: str, send: Send) -> None:
         super().__init__()
@@ -30,7 +30,7 @@ class VirtualDealerUplink(PersistentConnections):
         return self._send(server, self._route, payload)
 
     def flush(self) -> None:
-        """Send queued messages, assuming that queues that were full in the previous iteration have drained."""
+        """Send queued messages. A simulated socket is full for only one loop iteration, so all sockets are retried."""
         self.full.clear()
         super().flush()
 
