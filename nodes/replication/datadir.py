@@ -54,12 +54,12 @@ def register_path(witness_data: Path) -> Path:
 def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
     """Create the missing data directories of a cluster. A second call changes nothing.
 
-    A missing log is created with a new incarnation (a random id), because a wiped disk is a different member. The
-    witness's membership record, or register (epoch 1, the preferred server as primary, all servers in sync), is created
-    only while every log is empty.
+    A missing log is created with a new random disk id (incarnation), so that the cluster does not mistake it for the
+    log that was lost. The witness's membership record is created only while every log is empty. It starts at epoch 1,
+    with the preferred server as primary and all servers in sync.
 
-    A damaged log is left for its server to report. With `leaves_unusable`, and if a register exists, so is a log that
-    belongs to another server or cannot be opened or created.
+    A damaged log is skipped, and its server reports the damage when it starts. If `leaves_unusable` is set and the
+    membership record exists, a log that belongs to another server, or cannot be opened or created, is skipped too.
 
     Raises WrongCluster, RegisterMissing, or errors of the log and the file system.
     """

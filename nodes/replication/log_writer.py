@@ -98,7 +98,10 @@ class LogWriter:
                 return
 
     def _take(self) -> list[PersistWrite]:
-        """Dequeue the writes that can be merged. Stop before a truncation, which needs the earlier ones on disk."""
+        """Dequeue the writes that can be merged into one.
+
+        A write that truncates the log starts a new group, because the batches that it removes must be on disk first.
+        """
         group = [self._queue.popleft()]
         while self._queue and self._queue[0].write.truncate_after is None:
             group.append(self._queue.popleft())

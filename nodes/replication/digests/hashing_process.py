@@ -65,7 +65,10 @@ class DigestProcess:
         os.kill(self.pid, signal.SIGKILL)
 
     def close(self) -> None:
-        """Kill the child and wait briefly for it. On a busy machine it may get no processor time to exit."""
+        """Kill the child and wait briefly for it to exit.
+
+        The wait is limited because, on a busy machine, the child may not be scheduled for a long time.
+        """
         self.kill()
         deadline_s = time.monotonic() + EXIT_WITHIN_S
         while os.waitpid(self.pid, os.WNOHANG)[0] == 0 and time.monotonic() < deadline_s:

@@ -43,9 +43,10 @@ class _DigestJob(NamedTuple):
 
 
 class DigestManager:
-    """The state digests of one server. Call `on_turn` several times per second.
+    """Periodically hash one server's state and compare the hash with those of its peers.
 
-    `servers` names all configured servers. An application without `layout` or `to_plain` gets no digests.
+    Call `on_turn` several times per second. `servers` names all configured servers. Nothing is hashed if the
+    application does not support snapshots (`layout` and `to_plain`).
     """
 
     def __init__(self, node: DataNode, servers: Sequence[str]) -> None:

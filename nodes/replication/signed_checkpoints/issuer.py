@@ -143,9 +143,10 @@ class CheckpointIssuer:
         )
 
     def _is_plausible(self, checkpoint: Checkpoint) -> bool:
-        """Return whether a peer's checkpoint is within AHEAD_EVENTS_MAX of the local log.
+        """Return whether a peer's checkpoint is at most AHEAD_EVENTS_MAX events ahead of the local log.
 
-        A node that is further behind is still catching up, and stores the checkpoint when it is resent later.
+        If a genuine checkpoint is rejected because this server is still catching up, nothing is lost: the peer sends it
+        again later.
         """
         return checkpoint.seq <= self._log.head().seq + AHEAD_EVENTS_MAX
 

@@ -48,8 +48,9 @@ Kept = dict[str, SignedCheckpoint]
 class PeerCheckpointStore:
     """Validate and store the checkpoints of the servers `names` in the data directory `data`.
 
-    `store` writes one server's checkpoints to disk without blocking. `is_plausible` rejects a checkpoint that is too
-    far ahead, which no genuine one could ever replace. `ignored` counts rejected checkpoints by reason.
+    `store` writes one server's checkpoints to disk without blocking. `is_plausible` rejects a checkpoint with an
+    unrealistically high sequence number; only newer checkpoints replace a stored one, so it would block all genuine
+    ones. `ignored` counts rejected checkpoints by reason.
     """
 
     def __init__(

@@ -37,9 +37,10 @@ class WitnessCheckpoints:
         self._keys_us = 0
 
     def on_message(self, route: bytes, message: Message, now: ClockReading) -> list[Checkpointed]:
-        """Store an incoming checkpoint, or return a server's stored checkpoints if it uses a new connection.
+        """Store an incoming checkpoint, or return a server's stored checkpoints to it when it reconnects.
 
-        A server that was rolled back thus finds out before it is allowed to lead.
+        The server compares them with its log. If its data was restored from an old copy, it detects that before it can
+        become primary.
         """
         self._follow_keys(now.boot_us)
         if isinstance(message, Checkpointed):

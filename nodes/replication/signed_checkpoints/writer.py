@@ -16,9 +16,11 @@ APPENDED_MAX: Final = 256
 
 
 class CheckpointWriter:
-    """Write the checkpoint files of one data directory. For a `heads` file, only the newest content is queued.
+    """Write the checkpoint files of one data directory in a background thread.
 
-    `failures` counts failed and dropped writes. They do not affect service, but leave less evidence for verification.
+    A `heads` file holds a server's latest checkpoints and is rewritten as a whole, so a new write replaces any that is
+    still queued for it. `failures` counts failed and dropped writes. They do not affect service, but leave fewer
+    checkpoints to verify the log against.
     """
 
     def __init__(self, data: Path) -> None:

@@ -104,8 +104,8 @@ class SnapshotManager:
     def on_turn(self, now: ClockReading, commit_seq: int) -> None:
         """Start writing snapshots after enough new events, or after the key that signs them has changed.
 
-        The old key may be revoked soon. Raises LogDamaged if the background verification found damage before the
-        snapshot.
+        Snapshots signed with the old key become unusable once that key is revoked, so they are replaced early. Raises
+        LogDamaged if the background verification found damage in the events before the snapshot.
         """
         if self._damage is not None:
             raise self._damage

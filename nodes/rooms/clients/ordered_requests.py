@@ -64,7 +64,10 @@ def ask_in_order(
 
 
 class _OrderedPipeline:
-    """Send the requests from a private event loop. `_in_flight` holds the unanswered ones in sending order."""
+    """Send a list of room requests in order, several at a time, without waiting for each reply.
+
+    It runs its own event loop. `_in_flight` holds the unanswered requests in the order in which they were sent.
+    """
 
     def __init__(
         self,

@@ -46,9 +46,10 @@ class ChatUserSessions:
         return new_code(self._campus, str(person), expires=False)
 
     def sign_in(self, name: str, code: str) -> str | None:
-        """Redeem a code for the page of `name` and return the session cookie.
+        """Exchange a single-use sign-in code for a session cookie for the chat page of the person `name`.
 
-        Return None if the code is not valid for that page or the person has been removed. Raises OSError.
+        Return None if the code is invalid or was issued to someone else, or if the person's key is no longer allowed.
+        Raise OSError if the stored codes cannot be accessed.
         """
         owner = _parse_person(take(self._campus, code, expires=False) or "")
         if owner is None or owner.name != name or not self._has_allowed_key(owner):

@@ -75,8 +75,9 @@ class _CorrectionRefused(Exception):
 def correct(state: WriteModel, settings: DecisionSettings, command: Correct) -> Decision:
     """Decide a room correction (moves, closures and reopenings), applying either all of its changes or none.
 
-    A repeated command id gets the first reply even if its changes differ (requirement A10), because a client that
-    missed the reply recomputes its changes from the already corrected rooms.
+    A retry with the same command id gets the first reply, even if it lists different changes (requirement A10). The
+    changes can differ legitimately: a client that missed the reply computes them again, from rooms that have already
+    been corrected.
     """
     transaction_id, name, actor, reason = command[:4]
     if not is_name(transaction_id):
@@ -205,8 +206,8 @@ def _choose(
 ) -> list[_ResolvedChange]:
     """Choose a replacement room for each change that names none, starting with the one with the fewest candidates.
 
-    Rooms vacated by other such changes are excluded, because they may have the same defect. So are rooms reserved for
-    other faculties.
+    A room that another such change vacates is not chosen, because it may have the same defect as the room being
+    replaced. Rooms reserved for other faculties are not chosen either.
     """
     chosen = {}
     left = catalog.mask(move.room for move in moves if move.change.to is None)

@@ -282,8 +282,9 @@ def _propose(
 ) -> Accepted | Refused:
     """Choose rooms for a new request, or deny it.
 
-    An unanswered proposal loses its rooms at its deadline (requirement A9), but expirations are logged in batches,
-    slightly later. While any are pending, a request that finds too few rooms gets BUSY instead of a denial.
+    Expired proposals are cleaned up slightly after their deadline (requirement A9), so rooms may be about to become
+    free. If a request finds too few rooms while such a cleanup is due, it gets BUSY and can be retried, instead of
+    being denied for good.
     """
     actor = faculty_actor(command.faculty_id)
     new_events = _registrations(state, command, actor, request_id)

@@ -366,7 +366,10 @@ class RequestHistory:
         return self._texts.get(row) or transaction_id_of(bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)]))
 
     def chosen(self, row: int) -> RoomSelection:
-        """Return the catalog positions of the rooms proposed to a request; empty for a denial."""
+        """Return the rooms proposed to the request at index `row`, as indexes into its term's list of rooms.
+
+        The selection is empty if the request was denied.
+        """
         at, rooms = self._rooms_at[row], self._rooms
         classrooms, labs, mobile = rooms[at : at + 3]
         positions = tuple(rooms[at + 3 : at + 3 + classrooms + labs + mobile])
@@ -401,9 +404,9 @@ class RequestHistory:
                     yield OccupiedRoom(position, row, not 0 < self.answered[row] <= seq, bool(is_mobile))
 
     def _newest(self, given: Sequence[int], moved: Sequence[RoomReassignment]) -> Sequence[int]:
-        """Return the latest occupant, if any, of a room that is allocated for whole weeks.
+        """Return the latest request that was given a room for the whole week, by proposal or correction, if any.
 
-        It got the room by proposal (`given`) or by correction (`moved`), and is encoded as in `TermRoomHistory.given`.
+        The request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
         """
         if moved and (not given or moved[-1].seq > self.decided[given[0] // 2]):
             return [moved[-1].mark] if moved[-1].is_given else ()
@@ -453,7 +456,7 @@ class RequestHistory:
 def _sharing(given: Sequence[int], moved: Sequence[RoomReassignment]) -> Iterable[int]:
     """Return the requests assigned to a room that is allocated by the hour, except those moved out by a correction.
 
-    Each request is encoded as an integer, as in `TermRoomHistory.given`.
+    Each request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
     """
     marks = dict.fromkeys(given)
     for handover in moved:

@@ -180,9 +180,9 @@ class ImportPreview:
     ) -> tuple[Sequence[ImportedRequest], Mapping[str, Sequence[SupersededAllocation]]]:
         """Match the requests of an edited import file to the earlier allocations that they replace.
 
-        Return the requests, and the replaced allocations by the replacing request's transaction id. A request whose
-        rooms were released counts as new if its section now has other rooms, because that means an edit to the file was
-        reverted.
+        Return the requests, and a map from each request's transaction id to the allocations that it replaces. If a
+        row's rooms were released and its section now has other rooms, the user has edited the row and then undone the
+        edit. Such a row is treated as a new request.
         """
         opened = self._machine.inventory.terms.get(term)
         if opened is None or not any(wish.fit is not None and wish.fit.hours for wish in wishes):

@@ -14,7 +14,10 @@ from projections.rooms.domain.catalog import LAB, Catalog
 
 
 class RoomSelection(NamedTuple):
-    """The catalog positions of chosen rooms, as disjoint sorted tuples. `mobile` lists classrooms used as labs."""
+    """The rooms chosen for a request, each given by its index in the term's list of rooms (the catalog).
+
+    The three tuples are sorted and disjoint. `mobile` lists classrooms used as labs.
+    """
 
     classrooms: tuple[int, ...]
     labs: tuple[int, ...]

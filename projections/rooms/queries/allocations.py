@@ -72,9 +72,10 @@ class Allocation:
     moved_to: str | None = None
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
-        """Replace or remove rooms, given changes keyed by room id.
+        """Apply a room correction to this allocation, replacing or removing some of its rooms.
 
-        A classroom may replace a lab, and is then `mobile`.
+        `changes` maps an old room id to a dict with the new room's id (`to`) and kind (`to_kind`), both None if the
+        room is removed. A classroom that replaces a lab is listed under `mobile`.
         """
         as_labs = [changes.get(room, {"to": room, "to_kind": LAB}) for room in self.labs]
         as_labs += [changes.get(room, {"to": room, "to_kind": CLASSROOM}) for room in self.mobile]
@@ -177,9 +178,9 @@ class AllocationHistory:
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
         """Return one entry for each period in which an allocation had a room, in the order in which they began.
 
-        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period. The rooms of a corrected
-        allocation have different periods, so its entries list only the room in question. Joined rooms and their parts
-        count as in `of`.
+        `confirmed`, `epoch`, `seq` and `hash` identify the event that began the period. For an allocation that was
+        corrected, the entry lists only the requested room, because its other rooms may have been held for different
+        periods. Periods in a part of the room, or in a joined room that contains it, are included.
         """
         rooms = self._history.terms[term]
         if (position := rooms.position_of(room)) is None:

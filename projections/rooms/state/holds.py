@@ -17,8 +17,8 @@ _ENDED_SLACK = 64
 class Hold:
     """The rooms that are held for one proposal, from event `seq` until it is answered or expires.
 
-    `expiry_us` is the deadline minus all extensions granted before the hold began. Use `Holds.deadline_us` to get the
-    actual deadline.
+    `expiry_us` is not the actual deadline: it is relative to an offset that `Holds` increases to postpone all deadlines
+    after an outage. Use `Holds.deadline_us` to get the actual deadline.
     """
 
     request_id: str | bytes
@@ -33,8 +33,9 @@ class Hold:
 class Holds:
     """The holds (rooms set aside for unanswered proposals) of all terms.
 
-    Deadlines are stored relative to a shared offset, so extending all of them is a single addition. An ended hold stays
-    in the heap until it reaches the top, or until ended holds outnumber active ones.
+    Deadlines are kept in a heap, relative to a shared offset, so postponing all of them after an outage is a single
+    addition. Removing an entry from the middle of a heap is slow, so a hold that ends is only marked. Its entry is
+    removed when it reaches the top, or when marked entries outnumber active ones.
     """
 
     __slots__ = ("_ended", "_extended_us", "_heap", "_holds", "_live")

@@ -24,10 +24,10 @@ class TransactionOutcome(NamedTuple):
 
     - `ending`: DENIED, CONFIRMED, REJECTED or EXPIRED
     - `seq`: the event that completed it
-    - `classrooms`, `labs`, `mobile`: the room positions, if it was confirmed
+    - `classrooms`, `labs`, `mobile`: the rooms' indexes in the term's catalog, if it was confirmed
     - `released_seq`: the event that released the rooms, or 0
     - `fit`: the request's requirements
-    - `now`: the three position lists after corrections; None if there were no corrections
+    - `now`: the same three lists after rooms were moved or removed; None if there were no corrections
     """
 
     ending: int
@@ -56,7 +56,7 @@ class TransactionOutcome(NamedTuple):
 
     @property
     def positions(self) -> tuple[int, ...]:
-        """The catalog positions of all current classrooms and labs, as a single tuple."""
+        """The indexes in the term's catalog of all current classrooms and labs, as a single tuple."""
         classrooms, labs, mobile = self.rooms
         return classrooms + labs + mobile
 
@@ -68,7 +68,11 @@ _FIT_LENGTHS: Final = OLDER_LENGTHS[1:]
 
 
 def _packed(stored: TransactionOutcome) -> bytes:
-    """Serialize an outcome, omitting trailing defaults so that every software version produces the same bytes."""
+    """Serialize a transaction's outcome.
+
+    Optional fields at the end are omitted while they have their default values. An outcome that uses no newer field
+    thus has the same bytes as in older releases.
+    """
     fit: tuple[Any, ...] = next((stored.fit[:end] for end in _FIT_LENGTHS if stored.fit[end:] == ANY[end:]), stored.fit)
     fields: tuple[Any, ...] = stored[:_PLAIN_FIELDS]
     if stored.now is not None:
@@ -93,13 +97,13 @@ class TermCommandOutcome(NamedTuple):
 
 
 def pack_act(act: TermCommandOutcome) -> bytes:
-    """Serialize the record of an administrative command."""
+    """Serialize the outcome of an administrative command, such as opening a term, so that it can be stored."""
     data: bytes = _pack(act)
     return data
 
 
 def unpack_act(data: bytes) -> TermCommandOutcome:
-    """Deserialize the output of `pack_act`."""
+    """Deserialize the stored outcome of an administrative command, such as opening a term or correcting rooms."""
     return TermCommandOutcome(*msgpack.unpackb(data, use_list=False))
 
 
@@ -141,6 +145,6 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
 
 
 def unpack(data: bytes) -> TransactionOutcome:
-    """Deserialize a transaction's outcome from the output of a `pack_…` function."""
+    """Deserialize the stored outcome of a completed room request."""
     stored = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
     return stored if stored.fit is ANY else stored._replace(fit=Requirements(*stored.fit))

@@ -44,7 +44,7 @@ class UsageCounters:
 
     @classmethod
     def from_plain(cls, plain: Any) -> UsageCounters:
-        """Rebuild the usage from the output of `to_plain`."""
+        """Rebuild the usage counters from a snapshot's plain data (see `to_plain`)."""
         share = cls()
         share.transactions, by_term, share.open_terms, share.terms_ever, share.held, share.programs = plain
         share.by_term.update(by_term)
@@ -68,11 +68,14 @@ class QuotaUsage:
         """Keyed by faculty id and program id."""
 
     def used_by(self, faculty_id: int, program_id: int) -> Pair:
-        """Return the usage counters of a faculty and a program. Do not modify them: unknown ids share one instance."""
+        """Return the usage counters of a faculty and a program, for reading only.
+
+        A faculty or program without any usage gets a shared all-zero object, which must not be modified.
+        """
         return self.pairs.get((faculty_id, program_id)) or (self._faculties.get(faculty_id, _NONE), _NONE)
 
     def of(self, faculty_id: int, program_id: int) -> Pair:
-        """Return the mutable usage of a faculty and a program, creating it if necessary."""
+        """Return the usage counters of a faculty and a program for updating, creating them if necessary."""
         pair = self.pairs.get((faculty_id, program_id))
         if pair is None:
             faculty = self._faculties.setdefault(faculty_id, UsageCounters())
@@ -80,7 +83,7 @@ class QuotaUsage:
         return pair
 
     def begin(self, term: int, faculty_id: int, program_id: int) -> Pair:
-        """Count a new transaction in a term, and return the mutable usage of its faculty and program."""
+        """Count a new transaction against the quotas of a faculty and a program, and return their usage counters."""
         pair = self.pairs.get((faculty_id, program_id)) or self.of(faculty_id, program_id)
         faculty, program = pair
         faculty.transactions += 1
@@ -107,7 +110,7 @@ class QuotaUsage:
         return faculties, programs
 
     def restore(self, plain: Any) -> None:
-        """Replace all usage with the output of `to_plain`."""
+        """Replace all usage counters with those in a snapshot's plain data (see `to_plain`)."""
         faculties, programs = plain
         self._faculties = {faculty_id: UsageCounters.from_plain(share) for faculty_id, share in faculties}
         self.pairs = {ids: (self._faculties[ids[0]], UsageCounters.from_plain(share)) for ids, share in programs}

@@ -18,7 +18,10 @@ LAYOUT: Final = 1
 
 
 def save(state: WriteModel) -> Plain:
-    """Return everything that later events and decisions depend on. Equal histories produce equal data."""
+    """Return the state of the rooms application as plain data for a snapshot.
+
+    The same events always produce the same data, so servers can compare their states by hashing it.
+    """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     return (
         tuple(sorted(state.catalogs.items())),
@@ -41,7 +44,7 @@ def save(state: WriteModel) -> Plain:
 
 
 def load(saved: Any) -> WriteModel:
-    """Rebuild the state from the output of `save`."""
+    """Rebuild the state of the rooms application from a snapshot's plain data (see `save`)."""
     state = WriteModel()
     catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds = saved
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
@@ -50,7 +53,7 @@ def load(saved: Any) -> WriteModel:
     state.sessions.restore(sessions)
     state.shares.restore(shares)
     for name, number, catalog_id, closed, is_listed, transactions, opener, takers, alerts in terms:
-        own_name = name.encode().decode()  # copy: the original would pin the snapshot's memory around it
+        own_name = name.encode().decode()  # copy, so that the memory of the decoded snapshot can be freed
         term = Term(own_name, number, state.catalog(catalog_id))
         state.add_term(term)
         term.closed = int.from_bytes(closed, "big")

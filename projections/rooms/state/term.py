@@ -118,8 +118,8 @@ TransactionKey = tuple[int, str | bytes]
 class OccupancyCounts(NamedTuple):
     """The number of a term's classrooms, or of its labs, in each state.
 
-    `shared` counts rooms that are occupied only at some times. `mobile` counts the held and confirmed rooms that serve
-    as labs; the other fields add up to the total.
+    `shared` counts rooms that are occupied only at some times of the week. Each room is in exactly one of `free`,
+    `held`, `confirmed`, `closed` and `shared`. `mobile` is the number of held or confirmed classrooms used as labs.
     """
 
     free: int
@@ -131,9 +131,10 @@ class OccupancyCounts(NamedTuple):
 
 
 class ClosedTermTotals(NamedTuple):
-    """The number of confirmed classrooms, confirmed labs and proposals that ended when event `seq` closed a term.
+    """The numbers of confirmed classrooms, confirmed labs and pending proposals that a term had when it was closed.
 
-    Classrooms used as labs count as classrooms, and a room allocated by the hour counts once per allocation.
+    `seq` is the event that closed it. Classrooms used as labs count as classrooms, and a room allocated by the hour
+    counts once per allocation.
     """
 
     seq: int
@@ -151,7 +152,7 @@ class Term:
     - `timetable`: the shared rooms
     - `takers`: the length-prefixed `session_key` of each transaction with an allocation, in the order in which they got
       their rooms; it includes allocations that have since been released
-    - `long_ids`: the request ids for keys that contain only a digest
+    - `long_ids`: the full request id for each of those keys that holds only a hash of a long id
     - `shared_classrooms`, `shared_labs`: single rooms allocated by the hour, counted once per allocation
     - `transactions`: the number of stored transactions
     - `opener`: the quota usage of the faculty and program whose request opened the term; None until that request is
@@ -191,13 +192,17 @@ class Term:
 
     @property
     def is_untouched(self) -> bool:
-        """Whether no event refers to a room of this term yet, so that its catalog may still be reordered."""
+        """Whether this term has no requests and no closed rooms yet.
+
+        Events identify a room by its index in the catalog, so the catalog may be reordered only while this is true.
+        """
         return not self.transactions and not self.closed
 
     def begin(self, pair: Pair) -> None:
         """Count a new transaction in this term.
 
-        If it opens the term, also charge one open term to the quotas of its faculty and program (`pair`).
+        `pair` holds the quota counters of the requesting faculty and program. If this request caused the term to be
+        opened, the term counts against their quotas of open terms.
         """
         self.transactions += 1
         if self.opener is None:
@@ -338,8 +343,8 @@ class Term:
     def _assert_conserved(self) -> None:
         """Assert that every room is exactly one of free, held, confirmed, closed and shared, and that counters agree.
 
-        The total for classrooms follows from the other checks. `timetable` asserts that allocations of a shared room do
-        not overlap.
+        Only the labs are totalled separately: if the total of all rooms and that of the labs are right, so is that of
+        the classrooms. Overlapping bookings of a shared room are checked by `Timetable.take`, not here.
         """
         catalog, closed, shared = self.catalog, self.closed, self.timetable.rooms
         free, held, confirmed = self.free | closed | shared, self.held, self.confirmed
@@ -369,8 +374,8 @@ class Term:
     def to_plain(self) -> Plain:
         """Return the term as plain data, with bitmasks as big-endian bytes.
 
-        The closed rooms are included only if an operator supplied or closed rooms, and the timetable only if any room
-        is shared.
+        Two trailing fields are optional. The bitmask of closed rooms is present only if an operator supplied the room
+        list or closed a room. The timetable is present only if some room is allocated by the hour.
         """
         size = (len(self.catalog.ids) + 7) // 8
         by_operators = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()

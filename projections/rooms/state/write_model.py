@@ -50,15 +50,18 @@ class CurrentAllocation(NamedTuple):
 
     @property
     def verb(self) -> str:
-        """The phrase "it is held for" or "it belongs to", which precedes the program's name in an error message."""
+        """The words before the program's name in an error message about an occupied room.
+
+        They are "it is held for" while the proposal is unanswered, and "it belongs to" once it is confirmed.
+        """
         return "it is held for" if self.is_held else "it belongs to"
 
 
 class WriteModel:
-    """The state that results from all recorded events. Only `record` modifies it.
+    """The state of the rooms application after all events so far. Only `record` modifies it.
 
-    `shares` tracks quota usage per faculty and program. `to_plain` omits it so that stored logs produce the same plain
-    state as in older versions; `snapshot.save` includes it.
+    `shares` tracks quota usage per faculty and program. It is saved in snapshots, but left out of `to_plain`, whose
+    output for an existing log must not change between releases.
     """
 
     def __init__(self) -> None:
@@ -137,7 +140,10 @@ class WriteModel:
                     yield taker, stored
 
     def act(self, actor: str, request_id: str | bytes) -> TermCommandOutcome | None:
-        """Return the record of an earlier administrative command on an open term, such as a correction, or None."""
+        """Return the stored outcome of an administrative command, such as a correction, to answer a retry.
+
+        Return None if the command is new or its term has been closed.
+        """
         packed = self.sessions.get(act_key(actor, request_id))
         return None if packed is None else outcomes.unpack_act(packed)
 
@@ -281,9 +287,9 @@ class WriteModel:
             term.alerts.add(code)
 
     def to_plain(self) -> Plain:
-        """Return the state as plain data, sorted at every level so that equal histories produce equal data.
+        """Return the state as plain data, sorted so that the same events always produce the same data.
 
-        A program has a fourth field only if its latest name differs from its registered name.
+        Each program is (faculty id, program id, registered name), followed by its latest name if that is different.
         """
         asked_as = {program: (name,) for program, name in self.asked_as.items()}
         return (
@@ -300,7 +306,10 @@ class WriteModel:
 def rooms_of(
     term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
 ) -> RoomSet:
-    """Build the `RoomSet` of the rooms at these catalog positions. A joined room counts once for each of its parts."""
+    """Build a `RoomSet` from the rooms' indexes in the term's catalog.
+
+    A joined room (several rooms used as one) counts as the number of rooms that it combines.
+    """
     catalog = term.catalog
     mask = catalog.mask(classrooms + labs + mobile)
     if catalog.is_joined:
