@@ -213,7 +213,7 @@ class Listener:
         return is_revoked
 
     def refuse(self, session: PeerSession, reason: str, why: str = "") -> None:
-        """Count and log a refused message from this session."""
+        """Count and log a refused message from this connection."""
         key = None if session.peer is None else str(session.peer)
         self._authenticator.refuse(self.name, reason, address=session.address, key=key, why=why)
 

@@ -146,7 +146,7 @@ def reason_in_words(ending: EndEvent, say: Translations) -> str:
 
 
 def actor_in_words(actor: str, say: Translations) -> str:
-    """Return the display name of whoever caused an event, such as `Operación (ana)` for the operator ana."""
+    """Return the display name of an event's actor, such as `Operación (ana)` for the operator ana."""
     kind, _, name = actor.partition(":")
     called = say(f"people.{kind}")
     return f"{called} ({name})" if name else called

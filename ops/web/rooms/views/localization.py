@@ -181,7 +181,7 @@ def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
 
 
 def who(actor: str, follower: LogFollower, say: Translations) -> str:
-    """Return the display name of whoever caused an event: a faculty, an operator or the cluster itself."""
+    """Return the display name of an event's actor: a faculty, an operator or the cluster itself."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":
         return follower.chronicle.faculties[int(name)]
