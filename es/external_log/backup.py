@@ -110,7 +110,7 @@ class ExternalLogBackup(BackupRole):
         node.tell(ENGINE.node, Fetch(node.cluster_id, node.epoch, node.me, self._asked.seq, self._asked.hash))
 
     def _acknowledge(self) -> None:
-        """Do nothing: commits do not wait for a backup's copy."""
+        """Disable acknowledgements to the primary, because commits do not wait for a backup's copy."""
 
     def _decoded(self, data: bytes) -> Batch:
         """Decode a batch of any epoch, since this server may first learn of an epoch from its batches."""

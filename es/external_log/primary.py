@@ -60,9 +60,12 @@ class ExternalLogPrimary(PrimaryRole):
             self._next_beacon_us = now.boot_us + self.node.timing.beacon_us
 
     def _change_in_sync(self, now_us: int) -> None:
-        """Do nothing: the in-sync set never changes, because commits always wait for the external log alone."""
+        """Disable changes to the set of in-sync servers, because commits wait only for the external log."""
 
     def _seek_heir(self, now: ClockReading) -> None:
-        """Allow the handover once idle: any server can take over, as it reads missing events from the external log."""
+        """Allow a planned handover as soon as no request is in flight.
+
+        No successor has to be chosen: any server can read missing events from the external log.
+        """
         if self.leaves and self._is_quiet:
             self.heir = ENGINE.node

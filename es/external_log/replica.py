@@ -178,7 +178,10 @@ class ExternalLogReplica(Replica):
         self._open(now)
 
     def _adopt(self, register: Register, now: ClockReading) -> None:
-        """Adopt the membership record `register`, even of the current epoch: ours may stem from a failed takeover."""
+        """Adopt a membership record (`register`).
+
+        One of the current epoch is adopted too, because this server's own record may come from a failed takeover.
+        """
         self.node.register = None
         self.node.adopt(register, now.boot_us)
 
@@ -200,7 +203,10 @@ class ExternalLogReplica(Replica):
     # -- witness steps, which do not apply
 
     def _beat(self, now: ClockReading) -> None:
-        """Do nothing: there is no witness to send heartbeats to."""
+        """Disable the base class's heartbeats to the witness, since there is none."""
 
     def _seek(self, now: ClockReading) -> None:
-        """Do nothing: takeover starts in `_on_batches`, since only the external log shows that there is no primary."""
+        """Disable the base class's attempt to become primary.
+
+        Only the external log can show that there is no primary, so takeover starts in `_on_batches`.
+        """

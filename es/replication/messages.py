@@ -351,7 +351,7 @@ def _members(value: Any) -> tuple[Member, ...]:
         raise ValueError(f"the member list has more than {MEMBERS_MAX} entries")
     members = tuple(_member(item) for item in value)
     if list(members) != sorted(set(members)):
-        raise ValueError("members must be sorted and distinct")
+        raise ValueError("the list of cluster members must be sorted and have no duplicates")
     return members
 
 

@@ -186,7 +186,7 @@ def _program(key: str, name: object) -> tuple[int | str, str]:
         code, text = _string(key), _string(name)
         return code, text if text.startswith(code) else _string(f"{code} {text}")
     if not (key.isascii() and key.isdigit() and len(key) <= len(str(ID_MAX)) and 1 <= int(key) <= ID_MAX):
-        raise ValueError(f"{shown(key)} is not a program id: ids are whole numbers from 1 to {ID_MAX}")
+        raise ValueError(f"{shown(key)} is not a program id: use a code like CIT1000 or a number from 1 to {ID_MAX}")
     return int(key), _string(name)
 
 

@@ -125,7 +125,7 @@ class _FailedProcesses:
         """Raise `CommandExit` if every up-to-date server failed to start, since no other may become primary."""
         needed = {f"server-{name}" for name in in_sync}
         if needed and needed <= set(self.names):
-            raise self._error(needed, "; no other server can become primary, as it may lack committed events")
+            raise self._error(needed, "; the other servers may lack committed events, so none can become primary")
 
     def _error(self, servers: Set[str], consequence: str = "") -> CommandExit:
         failures = [self._supervisor.failure(name) for name in self.names if name in servers]

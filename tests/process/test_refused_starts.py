@@ -156,7 +156,7 @@ def test_a_damaged_log(directory: Path) -> None:
     _flip(directory / "server-b" / "data.mdb", b"Programa de pruebas")
     said = refusal(INTEGRITY, "up", "--dir", directory)
     assert said.startswith("server-b: ")
-    assert "no other server can become primary" in said, "it has what the other one lacks"
+    assert "so none can become primary" in said, "it has what the other one lacks"
 
 
 def _serves_without(directory: Path, process: str, advice: str) -> None:

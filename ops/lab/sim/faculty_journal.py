@@ -117,12 +117,12 @@ class FacultyJournal(ClientJournal):
                 raise InvariantViolation("I5", f"{request} got an unexpected {res}")
             self.conflicts.add((transaction, request))
         elif not is_known:
-            raise InvariantViolation("I5", f"a program received {res}, but no server released it")
+            raise InvariantViolation("I5", f"a program received {res}, but no server sent it")
         else:
             self._check_res(transaction, res)
             self.in_doubt.discard((transaction, request))
             if self.stands.setdefault(transaction, request) != request:
-                raise InvariantViolation("A10", f"{request} received {res}, the result of {self.stands[transaction]}")
+                raise InvariantViolation("A10", f"{request} got {res}, which belongs to {self.stands[transaction]}")
         if self.stands.get(transaction) == request and (transaction, request) in self.conflicts:
             raise InvariantViolation("A10", f"{request} received both a result and a conflict error")
 
@@ -132,7 +132,7 @@ class FacultyJournal(ClientJournal):
 
     def _check_untouched(self, transaction: Transaction, request: ProgramRequest, res: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
-            raise InvariantViolation("I5", f"a program received {res} although its transaction had a proposal")
+            raise InvariantViolation("I5", f"{res} says that nothing happened, but rooms had been proposed")
         self.untouched.add((transaction, request))
 
     def _check_res(self, transaction: Transaction, res: Res) -> None:
@@ -189,7 +189,7 @@ class FacultyJournal(ClientJournal):
         for request in self.requests[transaction]:
             is_logged = (request.classrooms, request.labs, request.partial) == in_log
             if is_logged and (transaction, request) in self.untouched:
-                raise InvariantViolation("I5", f"{transaction} received UNAVAILABLE, but {event} is in the log")
+                raise InvariantViolation("I5", f"{transaction} was refused as UNAVAILABLE, but {event} is in the log")
             if is_logged and (transaction, request) in self.conflicts:
                 raise InvariantViolation("A10", f"{request} received a conflict error, but {event} is in the log")
             if not is_logged and self.stands.get(transaction) == request:

@@ -30,7 +30,10 @@ class VirtualDealerUplink(PersistentConnections):
         return self._send(server, self._route, payload)
 
     def flush(self) -> None:
-        """Send queued messages. A simulated socket is full for only one loop iteration, so all sockets are retried."""
+        """Mark all sockets as writable again and send the queued messages.
+
+        A simulated send buffer stays full for only one loop iteration.
+        """
         self.full.clear()
         super().flush()
 

@@ -96,7 +96,10 @@ class _Allocation:
 
 
 class _Allocations(dict[Transaction, _Allocation]):
-    """Allocations by transaction, with counts of individual `classrooms` and `labs` allocated for the whole week."""
+    """Allocations by transaction.
+
+    `classrooms` and `labs` count the rooms allocated for the whole week; each part of a joined room counts separately.
+    """
 
     classrooms = labs = 0
 
@@ -345,7 +348,7 @@ class RoomsChecker:
     def _reserve(self, term: _Term, transaction: Transaction, reserved: events.Reserved, deadline_us: int) -> None:
         catalog, positions = term.rooms, reserved.classrooms + reserved.labs + reserved.mobile
         if positions and min(positions) < 0:
-            raise IndexError("a negative position")
+            raise IndexError(f"room index {min(positions)}")
         rooms = tuple(map(catalog.order.__getitem__, positions))
         labs_from, mobile_from = len(reserved.classrooms), len(positions) - len(reserved.mobile)
         allocation = _Allocation(
@@ -390,7 +393,7 @@ class RoomsChecker:
     def _close_hold(self, term: _Term, transaction: Transaction, record: Any, batch: Batch) -> None:
         allocation, kind = term.held.take(transaction), type(record)
         if allocation is None:
-            self._broken("one-outcome", f"{name_of(transaction)} is {kind.__name__} but holds nothing")
+            self._broken("one-outcome", f"{kind.__name__} event for {name_of(transaction)}, which has no hold")
             return
         self._end(term, transaction)
         expired = kind is events.Expired
@@ -407,7 +410,7 @@ class RoomsChecker:
 
     def _end(self, term: _Term, transaction: Transaction) -> None:
         if transaction in term.ended:
-            self._broken("one-outcome", f"{name_of(transaction)} ends a second time")
+            self._broken("one-outcome", f"{name_of(transaction)} has a second final result")
         term.ended.add(transaction)
 
     def _check_conservation(self, term: _Term) -> None:
@@ -439,11 +442,11 @@ class RoomsChecker:
         event = self._seen_events.get(seen.seq)
         named, claim = what_was_seen(seen), sentence_of(seen)
         if event is None or event.named[:2] != named[:2]:
-            self._broken("receipt", f"{claim} there; the log does not say so")
+            self._broken("receipt", f"{claim}, but the log has no such event there")
         elif event.hash != seen.hash:
-            self._broken("receipt", f"{claim} under another hash")
+            self._broken("receipt", f"{claim}, but the log has another hash")
         elif seen.epoch not in (None, event.epoch):
-            self._broken("receipt", f"{claim} under another epoch")
+            self._broken("receipt", f"{claim}, but the log has another epoch")
         elif _renamed(event.named.what, event.names) != _renamed(named.what, event.names):
             self._broken(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"

@@ -154,7 +154,7 @@ def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
         ('[[faculties]]\nid = 1\n[faculties.programs]\none = "x"', "aulario.toml:3: faculties[0].programs: 'one' is"),
         (
             f'[[faculties]]\nid = 1\nprograms = {{{"9" * 5_000} = "x"}}',
-            f"aulario.toml:3: faculties[0].programs: '{'9' * 78}… is not a program id: ids are whole numbers from 1 to",
+            f"aulario.toml:3: faculties[0].programs: '{'9' * 78}… is not a program id: use a code like CIT1000 or a",
         ),
         ('"a\\nb" = 1', "aulario.toml: 'a\\nb': unknown key"),
         ("base_port = 70000", "aulario.toml:1: base_port: must be between 1 and 65336, not 70000"),
