@@ -224,7 +224,7 @@ class ScriptedCluster(FaultyCluster):
             self.note(f"{name} logged no {type_}")
 
     def show_why(self, name: str) -> None:
-        """Trace the reason why a node is not serving."""
+        """Add a line to the scenario's trace that says why a node is not serving."""
         node = self.nodes[name]
         if node.replica is not None:
             self.note(f"{name} waits: {node.replica.waits_for(self.clock(name)) or 'for nothing'}")

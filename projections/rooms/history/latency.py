@@ -275,7 +275,7 @@ class LatencyReadModel:
                 row.told, row.code = timing.status, timing.code or (row.code if timing.status == row.ended else None)
 
     def tell(self, told: FinalReply) -> None:
-        """Record the reply that a program received, overriding what the log and the measurements say about it."""
+        """Update a request's row with the program's final reply, replacing values from the log and samples."""
         row = self._row_of(told.faculty_id, request_id_of(told.transaction_id))
         row.program = told.program
         row.term, row.pattern = told.term or row.term, told.pattern
