@@ -133,7 +133,7 @@ def test_the_ranges_of_the_dashboards_span_several_scrapes_at_every_interval() -
     """Grafana makes those of `$__rate_interval` from the interval that it is told."""
     text = "".join(board.read_text(encoding="utf-8") for board in BOARDS)
     assert "[$__rate_interval]" in text
-    assert set(re.findall(r"\[([0-9]+[a-z])\]", text)) == {"5m", "24h", "15d"}, "four scrapes of a minute at least"
+    assert set(re.findall(r"\[([0-9]+[a-z])\]", text)) == {"5m", "10m", "15m", "24h", "15d"}, "four scrapes at least"
     source = (GRAFANA / "provisioning/datasources/prometheus.yml").read_text(encoding="utf-8")
     assert "timeInterval: $PROMETHEUS_INTERVAL\n" in source
     assert f" -e PROMETHEUS_INTERVAL={INTERVAL_S}s " in grafana_command("http://127.0.0.1:9690")

@@ -7,14 +7,17 @@ import re
 import signal
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import BrowserContext, Page, expect
 from python_calamine import CalamineWorkbook
 
+from nodes.chat.wire import ShowGroup
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import place_of
+from ops.chat.command_helpers import ask_manager
 from ops.chat.sign_in_links import link_of
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import aulario, wait_for
@@ -27,7 +30,15 @@ PROGRAM = "Ingeniería de Sistemas"
 
 @pytest.fixture
 def window(site: Site) -> Iterator[BrowserContext]:
-    """One browser, as one person at one machine has it."""
+    """One browser. Users of earlier tests have left by then, so that their departures are not announced in it."""
+    place = place_of(site.cluster.directory)
+
+    def is_empty() -> bool:
+        with ThreadPoolExecutor() as pool:  # the request needs an event loop, and Playwright runs one in this thread
+            [group] = pool.submit(ask_manager, place, ShowGroup(PROGRAM)).result()
+        return not group["here"]
+
+    wait_for(is_empty, "a group without users")
     context = site.browser.new_context(locale="es-CO")
     yield context
     context.close()

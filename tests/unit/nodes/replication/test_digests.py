@@ -125,7 +125,7 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
     ("fault", "why"),
     [
         (lambda: {}["waiting"], "KeyError: 'waiting'"),  # type: ignore[index]
-        (lambda: os.kill(os.getpid(), signal.SIGKILL), "the process was killed by signal 9"),
+        (lambda: os.kill(os.getpid(), signal.SIGKILL), "the hashing process was killed by signal 9"),
     ],
 )
 def test_a_failed_child_is_logged_once_and_tried_again(primary: Primary, fault: Any, why: str) -> None:
