@@ -86,9 +86,9 @@ def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: Run
 
 def test_a_flipped_bit_is_refused(backed_up: BackedUp, tmp_path: Path) -> None:
     copy = Path(shutil.copytree(backed_up[0], tmp_path / "copy"))
-    data = bytearray((copy / "log/data.mdb").read_bytes())
-    data[data.index("Biología".encode())] ^= 1
-    (copy / "log/data.mdb").write_bytes(data)
+    file = copy / "log/data.mdb"
+    # Flip the bit in every copy of the name: the first one may be on a page that LMDB no longer uses.
+    file.write_bytes(file.read_bytes().replace("Biología".encode(), "Ciología".encode()))
     result = aulario("restore", copy, "--dir", tmp_path / "new")
     assert (result.returncode, (tmp_path / "new").exists()) == (4, False), result.stderr
 
