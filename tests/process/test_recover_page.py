@@ -37,9 +37,7 @@ def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def _damage_a_log(home: Path) -> None:
     log = home / "cluster/server-b/data.mdb"
-    content = bytearray(log.read_bytes())
-    content[content.rindex(b"Historia")] ^= 1
-    log.write_bytes(content)
+    log.write_bytes(log.read_bytes().replace(b"Historia", b"Iistoria"))  # every copy: some are on unused pages
 
 
 def _put_an_old_copy_back(home: Path) -> None:

@@ -133,11 +133,10 @@ def test_the_directory_of_the_other_server(directory: Path) -> None:
 
 
 def _flip(path: Path, mark: bytes) -> None:
-    """Change one byte of what the file says at its last `mark`."""
-    content = bytearray(path.read_bytes())
-    place = content.rindex(mark)
-    content[place] ^= 0x01
-    path.write_bytes(bytes(content))
+    """Flip a bit in every copy of `mark`, because some copies may be on pages that LMDB no longer uses."""
+    content = path.read_bytes()
+    assert mark in content
+    path.write_bytes(content.replace(mark, bytes([mark[0] ^ 1]) + mark[1:]))
 
 
 def test_a_damaged_log(directory: Path) -> None:
