@@ -222,9 +222,12 @@ class LmdbLog(EventLog):
         return stat["psize"] * (stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"])
 
     def newest_write(self) -> int:
-        """Return the id of the last committed LMDB transaction, or 0 if the log is closed. Cheap enough to poll."""
-        with self._map_lock:
-            return 0 if self._closed else int(self._environment.info()["last_txnid"])
+        """Return the id of the last LMDB commit that readers can see, or 0 if the log is closed. Cheap to poll."""
+        if self._closed:
+            return 0
+        # Not `info()["last_txnid"]`: that advances while the writer is still flushing, before the commit is readable.
+        with self._reading() as txn:
+            return txn.id()
 
     def close(self) -> None:
         with self._map_lock:

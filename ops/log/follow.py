@@ -44,7 +44,10 @@ class LogTailer:
         self._file, _ = _file_in(data_dir)
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
         self._read: tuple[int, int] | None = None
-        """The file's modification time and newest write when it was last read to the end."""
+        """The file's modification time and newest readable write before it was last read to the end.
+
+        The time only detects a file that was overwritten in place. It changes before a commit is readable.
+        """
         self._identity = self._log.identity
 
     def news(self) -> Iterator[Batch]:

@@ -93,6 +93,24 @@ def test_what_is_committed_from_now_on_comes_once(follower: Follower) -> None:
     assert (follower.news(), follower.told) == (BATCHES[4:], [])
 
 
+def test_a_poll_during_a_commit_does_not_hide_that_commit(follower: Follower) -> None:
+    """LMDB writes a commit to the data file first, and then makes it visible to readers through the lock file."""
+    with (follower.directory / "lock.mdb").open("r+b", buffering=0) as lock_file:
+        before_commit = lock_file.read()
+        follower.add(BATCHES[3:4])
+        after_commit = os.pread(lock_file.fileno(), len(before_commit), 0)
+
+        os.pwrite(lock_file.fileno(), before_commit, 0)
+        assert follower.news() == []
+        os.pwrite(lock_file.fileno(), after_commit, 0)
+        assert follower.news() == BATCHES[3:4]
+
+
+def test_polling_an_unchanged_log_reads_no_batches(follower: Follower, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(LmdbLog, "_decode")
+    assert follower.news() == []
+
+
 def test_a_log_that_is_filled_anew_goes_on_where_the_other_one_ended(follower: Follower) -> None:
     follower.replace([])
     assert follower.soon() == []
