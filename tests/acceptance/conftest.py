@@ -1,4 +1,4 @@
-"""What the acceptance cases share."""
+"""Fixtures shared by the acceptance tests."""
 
 from tests.process.fixtures import clients, healed, journal, pytest_runtest_teardown, running, term
 

@@ -23,19 +23,19 @@ per_pattern = pytest.mark.parametrize("pattern", PATTERNS)
 
 
 def every_room(*results: dict[str, Any]) -> list[str]:
-    """All rooms of some ACCEPTED results."""
-    return [room for res in results for room in (*res["aulas"], *res["laboratorios"], *res["moviles"])]
+    """Return all rooms of the given ACCEPTED results."""
+    return [room for result in results for room in (*result["aulas"], *result["laboratorios"], *result["moviles"])]
 
 
-def counts(res: dict[str, Any]) -> tuple[int, int, int]:
-    """Classrooms, labs, mobile labs, as counted by the server; each must be the length of its list."""
-    lists = len(res["aulas"]), len(res["laboratorios"]), len(res["moviles"])
-    assert lists == (res["salones_propuestos"], res["laboratorios_propuestos"], res["aulas_moviles"])
-    return lists
+def counts(result: dict[str, Any]) -> tuple[int, int, int]:
+    """Return the numbers of classrooms, labs and mobile labs, checking the server's counts against its lists."""
+    lengths = len(result["aulas"]), len(result["laboratorios"]), len(result["moviles"])
+    assert lengths == (result["salones_propuestos"], result["laboratorios_propuestos"], result["aulas_moviles"])
+    return lengths
 
 
 @per_pattern
-def test_cp01_three_programs_of_one_faculty_get_exactly_what_they_asked(
+def test_cp01_three_programs_get_exactly_the_requested_rooms(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     faculty = running.faculty(pattern)
@@ -44,28 +44,28 @@ def test_cp01_three_programs_of_one_faculty_get_exactly_what_they_asked(
         request = {"programa": program, "salones": 7, "laboratorios": 2, "semestre": term}
         results.append(journal.saw(faculty["id"], clients.request(faculty["endpoint"], request, encoding)))
 
-    assert [res["status"] for res in results] == ["ACCEPTED"] * 3
-    assert [counts(res) for res in results] == [(7, 2, 0)] * 3
+    assert [result["status"] for result in results] == ["ACCEPTED"] * 3
+    assert [counts(result) for result in results] == [(7, 2, 0)] * 3
     assert len(set(every_room(*results))) == 3 * (7 + 2)
-    data = Path(running.active()["data"])
-    for res in results:
-        reserved, confirmed = events_of(data, res["transaction_id"])
+    data_dir = Path(running.active()["data"])
+    for result in results:
+        reserved, confirmed = events_of(data_dir, result["transaction_id"])
         assert (reserved["type"], confirmed["type"]) == ("Reserved", "Confirmed")
         body = reserved["body"]
-        assert (body["classrooms"], body["labs"], body["mobile"]) == (res["aulas"], res["laboratorios"], [])
+        assert (body["classrooms"], body["labs"], body["mobile"]) == (result["aulas"], result["laboratorios"], [])
         assert (body["faculty_id"], body["term"]) == (faculty["id"], term)
-        receipt = res["recibo"]
+        receipt = result["recibo"]
         copies = len(running.ready["servers"])
         assert receipt == {**{key: confirmed[key] for key in ("epoch", "seq", "hash")}, "copias": copies}
 
 
 @pytest.mark.parametrize(("pattern", "server_legs"), [("async", {"sol_res"}), ("lbb", {"sol_prop", "ack_res"})])
-def test_latency_metrics_agree_with_a_client_with_one_round_trip_and_with_two(
+def test_latency_metrics_agree_with_the_time_measured_by_the_client(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, server_legs: set[str]
 ) -> None:
     faculty, server, backup = running.faculty(pattern), running.active(), running.passive()
     program, transaction_id = clients.req(faculty["endpoint"]), new_id()
-    before = {process["http"]: metrics(process["http"]) for process in (faculty, server)}
+    metrics_before = {process["http"]: metrics(process["http"]) for process in (faculty, server)}
     running.kill(backup["pid"], signal.SIGSTOP)  # delays the commit by a time that the test measures
     try:
         sent_s = time.monotonic()
@@ -77,86 +77,90 @@ def test_latency_metrics_agree_with_a_client_with_one_round_trip_and_with_two(
         delay_s = time.monotonic() - decided_s
     finally:
         running.kill(backup["pid"], signal.SIGCONT)
-    (res,) = program.answers()
+    (result,) = program.answers()
     waited_s = time.monotonic() - sent_s
-    assert journal.saw(faculty["id"], res)["status"] == "ACCEPTED"
+    assert journal.saw(faculty["id"], result)["status"] == "ACCEPTED"
 
-    def measured(process: dict[str, Any]) -> dict[str, float]:
+    def leg_seconds(process: dict[str, Any]) -> dict[str, float]:
         """Return the seconds of each leg that the process has measured since the request was sent."""
-        old, new = before[process["http"]], metrics(process["http"])
+        old, new = metrics_before[process["http"]], metrics(process["http"])
         series = {leg: f'{{leg="{leg}",pattern="{pattern}"}}' for leg in ("sol_prop", "ack_res", "sol_res", "program")}
         sums = {leg: f"aulario_request_seconds_sum{labels}" for leg, labels in series.items()}
         return {leg: new[name] - old[name] for leg, name in sums.items() if new.get(name) != old.get(name)}
 
-    at_server, at_faculty = measured(server), measured(faculty)
-    assert at_server.keys() == server_legs
-    assert at_faculty.keys() == server_legs | {"sol_res", "program"}
+    server_seconds, faculty_seconds = leg_seconds(server), leg_seconds(faculty)
+    assert server_seconds.keys() == server_legs
+    assert faculty_seconds.keys() == server_legs | {"sol_res", "program"}
     rounding_s = 1e-5
-    assert delay_s <= sum(at_server.values()) <= at_faculty["sol_res"] <= at_faculty["program"] + rounding_s <= waited_s
+    assert (
+        delay_s
+        <= sum(server_seconds.values())
+        <= faculty_seconds["sol_res"]
+        <= faculty_seconds["program"] + rounding_s
+        <= waited_s
+    )
 
 
-def test_cp01_the_program_of_the_manual_gets_its_rooms(running: RunningCluster) -> None:
+def test_cp01_example_program_from_the_manual_is_accepted(running: RunningCluster) -> None:
     program = REPOSITORY / "docs/examples/ask_for_rooms.py"
-    asked = subprocess.run([sys.executable, program, running.directory], capture_output=True, text=True, check=False)
-    assert asked.stdout == "ACCEPTED\n", asked.stderr
+    process = subprocess.run([sys.executable, program, running.directory], capture_output=True, text=True, check=False)
+    assert process.stdout == "ACCEPTED\n", process.stderr
 
 
 @per_pattern
-def test_cp01_the_command_tells_granted_from_denied_by_its_exit_code(
+def test_cp01_request_command_exits_0_if_accepted_and_1_if_denied(
     running: RunningCluster, term: str, pattern: str
 ) -> None:
-    ask = ("request", "--dir", running.directory, "--faculty", running.faculty(pattern)["id"], "--term", term)
-    assert aulario(*ask, "Biología", 7, 2, "-o", "json").returncode == 0
-    assert aulario(*ask, "Biología", 1000, 0, "-o", "json").returncode == 1
+    command = ("request", "--dir", running.directory, "--faculty", running.faculty(pattern)["id"], "--term", term)
+    assert aulario(*command, "Biología", 7, 2, "-o", "json").returncode == 0
+    assert aulario(*command, "Biología", 1000, 0, "-o", "json").returncode == 1
 
 
-def test_cp02_faculties_of_both_patterns_at_once_are_all_answered_and_nothing_is_mixed_up(
+def test_cp02_concurrent_requests_of_both_patterns_get_distinct_rooms(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    asked = {}
+    pending = {}
     for faculty, number in itertools.product(running.status()["faculties"], range(5)):
         program = clients.req(faculty["endpoint"], ENCODINGS[number % 2])
         transaction_id = new_id()
-        asked[transaction_id] = (faculty["id"], program, 7 + number % 2)
+        pending[transaction_id] = (faculty["id"], program, 7 + number % 2)
         program.send({
             "programa": f"Programa {number}", "salones": 7 + number % 2, "laboratorios": 2,
             "semestre": term, "transaction_id": transaction_id,
         })  # fmt: skip
-    straight = {pattern: clients.peer(pattern, running.active()["requests"], JSON) for pattern in PATTERNS}
-    for client in straight.values():
+    direct_clients = {pattern: clients.peer(pattern, running.active()["requests"], JSON) for pattern in PATTERNS}
+    for client in direct_clients.values():
         request = sol(term, 3, 1)
         proposal = client.ask(request)
         assert proposal["tipo"] == "PROP"
-        res = journal.saw(request["faculty_id"], client.ask(ack(request)))
-        assert every_room(res) == every_room(proposal)
+        result = journal.saw(request["faculty_id"], client.ask(ack(request)))
+        assert every_room(result) == every_room(proposal)
 
     results = []
-    for transaction_id, (faculty_id, program, classrooms) in asked.items():
-        (res,) = program.answers()
-        assert (res["transaction_id"], res["status"]) == (transaction_id, "ACCEPTED")
-        assert counts(res) == (classrooms, 2, 0)
-        results.append(journal.saw(faculty_id, res))
+    for transaction_id, (faculty_id, program, classrooms) in pending.items():
+        (result,) = program.answers()
+        assert (result["transaction_id"], result["status"]) == (transaction_id, "ACCEPTED")
+        assert counts(result) == (classrooms, 2, 0)
+        results.append(journal.saw(faculty_id, result))
     assert len(results) == 20
-    assert len(set(every_room(*results))) == sum(sum(counts(res)) for res in results)
+    assert len(set(every_room(*results))) == sum(sum(counts(result)) for result in results)
 
 
 @per_pattern
 @pytest.mark.parametrize("requests", [1, 6])
-def test_cp03_exactly_the_sixty_labs_are_granted_without_mobile_labs(
+def test_cp03_request_for_all_sixty_labs_needs_no_mobile_labs(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, requests: int
 ) -> None:
     faculty = running.faculty(pattern)
-    asked = {"programa": "Física", "salones": 0, "laboratorios": 60 // requests, "semestre": term}
-    results = [
-        journal.saw(faculty["id"], clients.request(faculty["endpoint"], asked, JSON)) for _ in range(requests)
-    ]
-    assert [res["status"] for res in results] == ["ACCEPTED"] * requests
-    assert [counts(res) for res in results] == [(0, 60 // requests, 0)] * requests
+    request = {"programa": "Física", "salones": 0, "laboratorios": 60 // requests, "semestre": term}
+    results = [journal.saw(faculty["id"], clients.request(faculty["endpoint"], request, JSON)) for _ in range(requests)]
+    assert [result["status"] for result in results] == ["ACCEPTED"] * requests
+    assert [counts(result) for result in results] == [(0, 60 // requests, 0)] * requests
     assert len(set(every_room(*results))) == 60
 
 
 @per_pattern
-def test_cp04_mobile_labs_cover_a_shortage_then_requests_are_denied_with_an_alert_and_service_goes_on(
+def test_cp04_shortage_uses_mobile_labs_then_denies_alerts_and_keeps_serving(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     faculty = running.faculty(pattern)

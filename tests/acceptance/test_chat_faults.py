@@ -1,4 +1,4 @@
-"""What people notice of a chat whose processes are killed or frozen while they write."""
+"""The messenger's behavior when its processes are killed or frozen while users send messages."""
 
 from __future__ import annotations
 
@@ -21,124 +21,128 @@ from tests.waiting import WITHIN_S
 
 @pytest.fixture(scope="module")
 def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
-    with running_chat(tmp_path_factory.mktemp("chat") / "c", "--restart") as running:
-        yield running
+    with running_chat(tmp_path_factory.mktemp("chat") / "c", "--restart") as active_name:
+        yield active_name
 
 
-async def copies(made: Party, group: str) -> list[list[MessageRecord]]:
-    """What each store has of a group."""
-    return [await copy(made, store, group) for store in STORES]
+async def read_all_stores(clients: Party, group: str) -> list[list[MessageRecord]]:
+    """Return each store's records of a group."""
+    return [await read_store(clients, store, group) for store in STORES]
 
 
-async def copy(made: Party, store: str, group: str) -> list[MessageRecord]:
-    """All pages of it."""
+async def read_store(clients: Party, store: str, group: str) -> list[MessageRecord]:
+    """Return one store's records of a group, reading every page."""
     records: list[MessageRecord] = []
     after = 0
     while True:
-        page = await made.operator.ask(store, Read(group, after), WITHIN_S)
-        records += [MessageRecord(*one) for one in page["records"]]
+        page = await clients.operator.ask(store, Read(group, after), WITHIN_S)
+        records += [MessageRecord(*fields) for fields in page["records"]]
         if page["is_all"]:
             return records
         after = page["last"]
 
 
-async def killed_and_back(chat: RunningChat, store: str, *, loses_its_directory: bool = False) -> None:
+async def restart_store(chat: RunningChat, store: str, *, loses_its_directory: bool = False) -> None:
     """Kill a store; `up` starts it again."""
-    before = await asyncio.to_thread(wait_for, lambda: (one := chat.part(store))["pid"] and one, f"{store} answers")
+    before = await asyncio.to_thread(
+        wait_for, lambda: (status := chat.part(store))["pid"] and status, f"{store} answers"
+    )
     await asyncio.to_thread(chat.kill, before["pid"])
     if loses_its_directory:
         shutil.rmtree(before["data"])
-    await asyncio.to_thread(
-        wait_for, lambda: chat.part(store)["pid"] not in (None, before["pid"]), f"{store} is back"
-    )
+    await asyncio.to_thread(wait_for, lambda: chat.part(store)["pid"] not in (None, before["pid"]), f"{store} is back")
 
 
-async def write_on(made: Party, name: str, group: str, until_over: asyncio.Event) -> list[str]:
-    """Send one message after the other. Gives those that were acknowledged."""
+async def send_until_stopped(clients: Party, name: str, group: str, stop: asyncio.Event) -> list[str]:
+    """Send messages until `stop` is set, and return the acknowledged texts."""
     acknowledged: list[str] = []
     number = 0
-    while not until_over.is_set():
+    while not stop.is_set():
         number += 1
         try:
-            await made.users[name].person.send(group, f"{name} {number}")
+            await clients.users[name].person.send(group, f"{name} {number}")
         except RequestFailed:
             continue
         acknowledged.append(f"{name} {number}")
     return acknowledged
 
 
-def test_nothing_is_lost_that_was_acknowledged_while_stores_die(chat: RunningChat) -> None:
+def test_acknowledged_messages_survive_store_crashes(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["stores"], "luis": ["stores"]}) as made:
-            over = asyncio.Event()
-            writing = [asyncio.create_task(write_on(made, name, "stores", over)) for name in ("ana", "luis")]
+        async with party(chat, {"ana": ["stores"], "luis": ["stores"]}) as clients:
+            stop = asyncio.Event()
+            senders = [
+                asyncio.create_task(send_until_stopped(clients, name, "stores", stop)) for name in ("ana", "luis")
+            ]
             for store in STORES[:3]:
                 await asyncio.sleep(0.3)
-                await killed_and_back(chat, store)
-            over.set()
-            acknowledged = {text for texts in await asyncio.gather(*writing) for text in texts}
+                await restart_store(chat, store)
+            stop.set()
+            acknowledged = {text for texts in await asyncio.gather(*senders) for text in texts}
             assert acknowledged
 
-            async def equal() -> bool:
-                found = await copies(made, "stores")
-                return all(one == found[0] for one in found) and acknowledged <= {one.text for one in found[0]}
+            async def stores_converged() -> bool:
+                replicas = await read_all_stores(clients, "stores")
+                return all(replica == replicas[0] for replica in replicas) and acknowledged <= {
+                    record.text for record in replicas[0]
+                }
 
             async with asyncio.timeout(WITHIN_S):
-                while not await equal():
+                while not await stores_converged():
                     await asyncio.sleep(0.1)
 
     asyncio.run(scenario())
 
 
-def test_a_store_without_its_directory_is_filled_by_the_others(chat: RunningChat) -> None:
+def test_store_that_lost_its_directory_is_refilled_by_its_peers(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["filled"]}) as made:
+        async with party(chat, {"ana": ["filled"]}) as clients:
             for number in range(20):
-                await made.users["ana"].person.send("filled", str(number))
-            await killed_and_back(chat, "store-5", loses_its_directory=True)
+                await clients.users["ana"].person.send("filled", str(number))
+            await restart_store(chat, "store-5", loses_its_directory=True)
             async with asyncio.timeout(WITHIN_S):
-                while len((await copies(made, "filled"))[4]) < 20:
+                while len((await read_all_stores(clients, "filled"))[4]) < 20:
                     await asyncio.sleep(0.1)
 
     asyncio.run(scenario())
 
 
-def test_frozen_stores_hold_up_a_message_and_not_its_lock(chat: RunningChat) -> None:
+def test_send_waits_for_frozen_stores_and_succeeds_when_they_resume(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["frozen"]}) as made:
-            frozen = await asyncio.to_thread(chat.pids, STORES[:4])
-            for pid in frozen:
+        async with party(chat, {"ana": ["frozen"]}) as clients:
+            frozen_pids = await asyncio.to_thread(chat.pids, STORES[:4])
+            for pid in frozen_pids:
                 chat.kill(pid, signal.SIGSTOP)
-            sending = asyncio.create_task(made.users["ana"].person.send("frozen", "late"))
+            send_task = asyncio.create_task(clients.users["ana"].person.send("frozen", "late"))
             await asyncio.sleep(1.0)
-            assert not sending.done()
+            assert not send_task.done()
             chat.thaw()
-            await sending
+            await send_task
 
     asyncio.run(scenario())
 
 
-def test_people_stay_when_the_manager_dies(chat: RunningChat) -> None:
-    """They sign in with the next one, and nobody is told that they came or went; nothing comes twice."""
+def test_users_stay_logged_in_across_a_manager_failover(chat: RunningChat) -> None:
+    """Clients log in to the new manager without presence notices or duplicate messages."""
 
     async def scenario() -> None:
-        # Names of their own: a person whom another test left signed in would come without a notice.
+        # Unique names: a user still logged in from another test would cause no presence notice.
         users = {name: ["takeover"] for name in ("paz", "leo", "mar")}
-        async with party(chat, users) as made:
-            for guest in made.users.values():
+        async with party(chat, users) as clients:
+            for guest in clients.users.values():
                 await guest.person.login()
-            guests = made.users.values()
+            guests = clients.users.values()
             await until(lambda: [len(guest.notices()) for guest in guests] == [3, 2, 1], "everybody is here")
-            notices = {name: guest.notices() for name, guest in made.users.items()}
+            notices = {name: guest.notices() for name, guest in clients.users.items()}
             leader = await asyncio.to_thread(chat.active)
-            registry = await made.operator.groups()
+            registry = await clients.operator.groups()
             await asyncio.to_thread(chat.kill, leader["pid"])
-            for guest in made.users.values():
+            for guest in clients.users.values():
                 await until(lambda guest=guest: "BACK" in [event.kind for event in guest.seen], "signed in again")
-            assert {name: guest.notices() for name, guest in made.users.items()} == notices
-            assert await made.operator.groups() == registry
-            await made.users["paz"].person.send("takeover", "after")
-            for guest in made.users.values():
+            assert {name: guest.notices() for name, guest in clients.users.items()} == notices
+            assert await clients.operator.groups() == registry
+            await clients.users["paz"].person.send("takeover", "after")
+            for guest in clients.users.values():
                 await until(guest.texts, "the next message")
                 assert guest.texts() == ["after"]
             await asyncio.to_thread(chat.wait_in_sync)
@@ -146,38 +150,38 @@ def test_people_stay_when_the_manager_dies(chat: RunningChat) -> None:
     asyncio.run(scenario())
 
 
-def test_a_screen_that_does_not_read_is_told_how_much_it_missed(chat: RunningChat) -> None:
-    """Nobody else notices."""
+def test_slow_client_can_count_the_messages_it_missed(chat: RunningChat) -> None:
+    """Other clients still receive every message."""
 
     async def scenario() -> None:
         users = {name: ["unread"] for name in ("ana", "luis")}
-        async with party(chat, users) as made:
-            heard: list[int] = []
-            frozen = RpcClient(chat.config, made.users["luis"].person.caller.who, made.sockets,
-                            lambda _, number: heard.append(number))  # fmt: skip
-            await frozen.ask(MANAGER, Login())
-            await made.users["ana"].person.login()
+        async with party(chat, users) as clients:
+            received_numbers: list[int] = []
+            slow_client = RpcClient(chat.config, clients.users["luis"].person.caller.who, clients.sockets,
+                            lambda _, number: received_numbers.append(number))  # fmt: skip
+            await slow_client.ask(MANAGER, Login())
+            await clients.users["ana"].person.login()
             for number in range(300):
                 if number % 5 == 0:
-                    await frozen.ask(MANAGER, Renew(0))  # it is there, and has read nothing
-                await made.users["ana"].person.send("unread", str(number))
-            answer = await frozen.ask(MANAGER, Renew(0))
-            assert answer["sent"] - len(heard) == answer["sent"] - 256 > 40
-            await until(lambda: len(made.users["ana"].texts()) == 300, "all that was said")
-            await frozen.close()
+                    await slow_client.ask(MANAGER, Renew(0))  # renews its lease but acknowledges no message
+                await clients.users["ana"].person.send("unread", str(number))
+            answer = await slow_client.ask(MANAGER, Renew(0))
+            assert answer["sent"] - len(received_numbers) == answer["sent"] - 256 > 40
+            await until(lambda: len(clients.users["ana"].texts()) == 300, "all messages")
+            await slow_client.close()
 
     asyncio.run(scenario())
 
 
 def test_a_frozen_lock_service_is_replaced(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["locked"]}) as made:
-            writer = made.users["ana"].person.caller
-            running = chat.lock_service()["part"]
-            before = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]
-            chat.kill(chat.part(running)["pid"], signal.SIGSTOP)
-            after = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]
-            assert after > before
-            assert not chat.part(running)["alive"]
+        async with party(chat, {"ana": ["locked"]}) as clients:
+            writer = clients.users["ana"].person.caller
+            active_name = chat.lock_service()["part"]
+            old_number = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]
+            chat.kill(chat.part(active_name)["pid"], signal.SIGSTOP)
+            new_number = (await writer.ask(LOCKS, Lock("locked"), WITHIN_S))["number"]
+            assert new_number > old_number
+            assert not chat.part(active_name)["alive"]
 
     asyncio.run(scenario())

@@ -1,4 +1,4 @@
-"""What people notice who have several devices, names with accents, and connections that break."""
+"""The messenger with several devices per user, accented names and broken connections."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from tests.waiting import WITHIN_S
 
 @pytest.fixture(scope="module")
 def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Its rooms do not run: the address of a person's page needs only their configuration."""
+    """A rooms cluster that is configured but not started, which is enough to build a user's page URL."""
     directory = tmp_path_factory.mktemp("campus")
     prepare(directory, base_port=free_base_port(BASE_PORTS), faculties=1, overrides={})
     return directory
@@ -40,35 +40,35 @@ def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def chat(campus: Path) -> Iterator[RunningChat]:
-    with running_chat(campus / "chat", "--restart") as running:
-        yield running
+    with running_chat(campus / "chat", "--restart") as active_name:
+        yield active_name
 
 
-def second_screen(chat: RunningChat, made: Party, name: str) -> Guest[User]:
+def new_device(chat: RunningChat, clients: Party, name: str) -> Guest[User]:
     guest: Guest[User] = Guest(None, [])  # type: ignore[arg-type]
-    return guest._replace(person=User(chat.config, name, made.sockets, guest.seen.append))
+    return guest._replace(person=User(chat.config, name, clients.sockets, guest.seen.append))
 
 
-async def stored(made: Party, group: str) -> list[MessageRecord]:
-    return list((await QuorumClient(made.operator).read(group))[0])
+async def stored_records(clients: Party, group: str) -> list[MessageRecord]:
+    return list((await QuorumClient(clients.operator).read(group))[0])
 
 
-def test_a_phone_and_a_computer_both_see_everything(chat: RunningChat) -> None:
+def test_user_with_two_devices_receives_messages_on_both(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["devices"], "luis": ["devices"]}) as made:
-            ana, phone = made.users["ana"], made.users["luis"]
-            computer = second_screen(chat, made, "luis")
-            for one in (ana, phone, computer):
-                await one.person.login()
+        async with party(chat, {"ana": ["devices"], "luis": ["devices"]}) as clients:
+            ana, phone = clients.users["ana"], clients.users["luis"]
+            computer = new_device(chat, clients, "luis")
+            for guest in (ana, phone, computer):
+                await guest.person.login()
             await ana.person.send("devices", "to both")
-            for one in (phone, computer):
-                await until(one.texts, "the message")
+            for guest in (phone, computer):
+                await until(guest.texts, "the message")
             await phone.person.logout()
             await ana.person.send("devices", "to the computer")
             await until(lambda: len(computer.texts()) == 2, "the message")
             assert ("GONE", "luis") not in ana.notices()
             await computer.person.logout()
-            await until(lambda: ("GONE", "luis") in ana.notices(), "luis is gone with his last screen")
+            await until(lambda: ("GONE", "luis") in ana.notices(), "luis is gone once his last device logs out")
             assert phone.texts() == ["to both"]
             assert "REPLACED" not in [event.kind for event in phone.seen]
             await computer.person.close()
@@ -76,34 +76,34 @@ def test_a_phone_and_a_computer_both_see_everything(chat: RunningChat) -> None:
     asyncio.run(scenario())
 
 
-def test_a_message_that_was_perhaps_sent_is_sent_again_and_is_there_once(chat: RunningChat) -> None:
+def test_resending_after_an_unknown_outcome_stores_the_message_once(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["again"], "luis": ["again"]}) as made:
-            ana, luis = made.users["ana"], made.users["luis"]
-            for one in (ana, luis):
-                await one.person.login()
-            frozen = await asyncio.to_thread(chat.pids, STORES[:4])
-            for pid in frozen:
+        async with party(chat, {"ana": ["again"], "luis": ["again"]}) as clients:
+            ana, luis = clients.users["ana"], clients.users["luis"]
+            for guest in (ana, luis):
+                await guest.person.login()
+            frozen_pids = await asyncio.to_thread(chat.pids, STORES[:4])
+            for pid in frozen_pids:
                 chat.kill(pid, signal.SIGSTOP)
-            with pytest.raises(DeliveryUnknown) as failed:
+            with pytest.raises(DeliveryUnknown) as failure:
                 await ana.person.send("again", "is the lab open?")
-            assert failed.value.code == "NOT_KNOWN"
+            assert failure.value.code == "NOT_KNOWN"
             with pytest.raises(DeliveryUnknown):
-                await ana.person.send_again(failed.value.message)
+                await ana.person.send_again(failure.value.message)
             chat.thaw()
             for _ in range(2):
-                await ana.person.send_again(failed.value.message)
-            await ana.person.send("again", "is the lab open?")  # typed anew
-            for one in (ana, luis):
-                await until(lambda one=one: len(one.texts()) == 2, "both messages")
-            assert [one.text for one in await stored(made, "again")] == ["is the lab open?"] * 2
+                await ana.person.send_again(failure.value.message)
+            await ana.person.send("again", "is the lab open?")  # a new message with the same text
+            for guest in (ana, luis):
+                await until(lambda guest=guest: len(guest.texts()) == 2, "both messages")
+            assert [record.text for record in await stored_records(clients, "again")] == ["is the lab open?"] * 2
 
     asyncio.run(scenario())
 
 
 @contextmanager
 def terminal(chat: RunningChat, name: str) -> Iterator[subprocess.Popen[str]]:
-    """`aulario chat user` in a terminal where nothing is typed."""
+    """Run `aulario chat user` without typing anything."""
     command = [sys.executable, "-m", "ops.cli", "chat", "user", name, "--dir", str(chat.directory)]
     with subprocess.Popen(
         command, cwd=REPOSITORY, env=environ(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
@@ -114,10 +114,10 @@ def terminal(chat: RunningChat, name: str) -> Iterator[subprocess.Popen[str]]:
             process.kill()
 
 
-def test_a_frozen_program_says_how_many_messages_it_missed(chat: RunningChat) -> None:
+def test_frozen_client_reports_how_many_messages_it_missed(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["frozen"], "luis": ["frozen"]}) as made:
-            ana = made.users["ana"]
+        async with party(chat, {"ana": ["frozen"], "luis": ["frozen"]}) as clients:
+            ana = clients.users["ana"]
             await ana.person.login()
             with terminal(chat, "luis") as luis:
                 await until(lambda: ("HERE", "luis") in ana.notices(), "luis is here")
@@ -141,13 +141,13 @@ async def line_with(process: subprocess.Popen[str], text: str) -> str:
     pytest.fail(f"the program ended without saying {text!r}")
 
 
-def test_nothing_is_missed_in_silence_when_the_manager_dies(chat: RunningChat) -> None:
-    """Each screen has shown all that was sent, or says how many messages it lacks."""
+def test_manager_failover_never_drops_a_message_silently(chat: RunningChat) -> None:
+    """Each client either receives every message or reports how many it missed."""
 
     async def scenario() -> None:
         names = ("ana", "luis", "eva")
-        async with party(chat, {name: ["takeover"] for name in names}) as made:
-            guests = made.users.values()
+        async with party(chat, {name: ["takeover"] for name in names}) as clients:
+            guests = clients.users.values()
             for guest in guests:
                 await guest.person.login()
             sent: list[str] = []
@@ -158,76 +158,78 @@ def test_nothing_is_missed_in_silence_when_the_manager_dies(chat: RunningChat) -
                     number += 1
                     text = f"{name} {number}"
                     try:
-                        await made.users[name].person.send("takeover", text)
-                    except DeliveryUnknown as failed:
-                        await made.users[name].person.send_again(failed.message)
+                        await clients.users[name].person.send("takeover", text)
+                    except DeliveryUnknown as failure:
+                        await clients.users[name].person.send_again(failure.message)
                     except RequestFailed:
                         continue  # nothing was sent
                     sent.append(text)
 
-            writing = [asyncio.create_task(write(name)) for name in names]
+            senders = [asyncio.create_task(write(name)) for name in names]
             await until(lambda: len(sent) > 10, "messages")
             leader = await asyncio.to_thread(chat.active)
             await asyncio.to_thread(chat.kill, leader["pid"])
-            before = len(sent)
-            await until(lambda: len(sent) > before + 10, "messages of the next manager")
-            for task in writing:
+            sent_before = len(sent)
+            await until(lambda: len(sent) > sent_before + 10, "messages of the next manager")
+            for task in senders:
                 task.cancel()
-            await asyncio.gather(*writing, return_exceptions=True)
+            await asyncio.gather(*senders, return_exceptions=True)
             for guest in guests:
-                await until(lambda guest=guest: len({*sent} - {*guest.texts()}) <= guest.missed(), "all, or how many")
-                assert len(guest.texts()) == len({*guest.texts()}), "twice"
+                await until(
+                    lambda guest=guest: len({*sent} - {*guest.texts()}) <= guest.missed(), "all received or counted"
+                )
+                assert len(guest.texts()) == len({*guest.texts()}), "duplicate message"
             await asyncio.to_thread(chat.wait_in_sync)
 
     asyncio.run(scenario())
 
 
-def test_a_new_binder_leaves_the_lock_service_alone(chat: RunningChat) -> None:
+def test_binder_restart_does_not_restart_the_lock_service(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["binder"]}) as made:
-            ana = made.users["ana"].person
+        async with party(chat, {"ana": ["binder"]}) as clients:
+            ana = clients.users["ana"].person
             await ana.send("binder", "before")
-            running = chat.lock_service()["part"]
-            pid, binder = chat.part(running)["pid"], chat.part("binder")
+            active_name = chat.lock_service()["part"]
+            pid, binder = chat.part(active_name)["pid"], chat.part("binder")
             chat.kill(binder["pid"])
 
-            def knows_locks() -> bool:
-                known = fetch_status(binder["http"])
-                return known is not None and known["pid"] != binder["pid"] and known["lock_services"] == 1
+            def new_binder_knows_lock_service() -> bool:
+                status = fetch_status(binder["http"])
+                return status is not None and status["pid"] != binder["pid"] and status["lock_services"] == 1
 
-            while not knows_locks():
+            while not new_binder_knows_lock_service():
                 await ana.send("binder", "meanwhile")
-            assert chat.part(running)["pid"] == pid
+            assert chat.part(active_name)["pid"] == pid
 
     asyncio.run(scenario())
 
 
-def test_a_screen_hears_into_which_groups_its_user_was_put(chat: RunningChat) -> None:
+def test_client_is_notified_when_its_user_joins_or_leaves_a_group(chat: RunningChat) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["first"]}) as made:
-            ana = made.users["ana"]
-            await made.operator.ask(MANAGER, CreateGroup("second"))
+        async with party(chat, {"ana": ["first"]}) as clients:
+            ana = clients.users["ana"]
+            await clients.operator.ask(MANAGER, CreateGroup("second"))
             groups = lambda: [event.said["shown"].keys() for event in ana.seen if event.kind == "GROUPS"]  # noqa: E731
-            own = {*await ana.person.login(shown={})}
+            initial_groups = {*await ana.person.login(shown={})}
             await until(groups, "its groups")
-            await made.operator.ask(MANAGER, Join("ana", "second"))
-            await until(lambda: groups()[-1] == own | {"second"}, "one more")
-            await made.operator.ask(MANAGER, Leave("ana", "second"))
-            await until(lambda: groups()[-1] == own, "one less")
+            await clients.operator.ask(MANAGER, Join("ana", "second"))
+            await until(lambda: groups()[-1] == initial_groups | {"second"}, "one more")
+            await clients.operator.ask(MANAGER, Leave("ana", "second"))
+            await until(lambda: groups()[-1] == initial_groups, "one less")
 
     asyncio.run(scenario())
 
 
-def test_numbers_rise_with_a_new_lock_service(chat: RunningChat, campus: Path) -> None:
+def test_message_numbers_keep_increasing_after_a_lock_service_failover(chat: RunningChat, campus: Path) -> None:
     async def scenario() -> None:
-        async with party(chat, {"ana": ["numbered"]}) as made:
-            await made.users["ana"].person.send("numbered", "before")
-            running = chat.lock_service()["part"]
-            chat.kill(chat.part(running)["pid"])
+        async with party(chat, {"ana": ["numbered"]}) as clients:
+            await clients.users["ana"].person.send("numbered", "before")
+            active_name = chat.lock_service()["part"]
+            chat.kill(chat.part(active_name)["pid"])
             async with asyncio.timeout(WITHIN_S):
                 while True:
                     try:
-                        await made.users["ana"].person.send("numbered", "after")
+                        await clients.users["ana"].person.send("numbered", "after")
                         return
                     except RequestFailed:
                         pass
@@ -240,31 +242,31 @@ def test_numbers_rise_with_a_new_lock_service(chat: RunningChat, campus: Path) -
 
 
 @pytest.mark.parametrize("name", ["maría", "José Ñandú", "محمد"])
-def test_people_have_the_names_that_they_have_and_can_come_back(chat: RunningChat, campus: Path, name: str) -> None:
-    """Who was removed and is added again can come in."""
-
+def test_person_with_a_non_ascii_name_can_be_added_removed_and_added_again(
+    chat: RunningChat, campus: Path, name: str
+) -> None:
     def add() -> str:
-        added = aulario("chat", "person", "add", name, "--dir", campus)
-        assert added.returncode == 0, added.stderr
-        return added.stdout
+        add_result = aulario("chat", "person", "add", name, "--dir", campus)
+        assert add_result.returncode == 0, add_result.stderr
+        return add_result.stdout
 
     async def scenario() -> None:
-        async with party(chat, {"ana": ["Avisos"]}) as made:
-            await made.users["ana"].person.login()
+        async with party(chat, {"ana": ["Avisos"]}) as clients:
+            await clients.users["ana"].person.login()
             assert f"/chat/{quote(name)}/#" in await asyncio.to_thread(add)
-            removed = await asyncio.to_thread(aulario, "chat", "person", "remove", name, "--dir", campus)
-            assert removed.returncode == 0
+            remove_result = await asyncio.to_thread(aulario, "chat", "person", "remove", name, "--dir", campus)
+            assert remove_result.returncode == 0
             await asyncio.to_thread(add)
-            person = second_screen(chat, made, name).person
+            person = new_device(chat, clients, name).person
             assert await person.login() == ["Avisos"]
             await person.send("Avisos", "hola")
-            await until(lambda: ("HERE", name) in made.users["ana"].notices(), "the name as it is")
+            await until(lambda: ("HERE", name) in clients.users["ana"].notices(), "the name as it is")
             await person.close()
 
     asyncio.run(scenario())
 
 
-def test_a_list_of_people_is_added_at_once(chat: RunningChat, campus: Path, tmp_path: Path) -> None:
+def test_people_are_added_from_a_csv_list(chat: RunningChat, campus: Path, tmp_path: Path) -> None:
     async def scenario() -> None:
         async with party(chat, {"ana": ["Avisos", "Biología", "Física"]}):
             pass
@@ -274,16 +276,16 @@ def test_a_list_of_people_is_added_at_once(chat: RunningChat, campus: Path, tmp_
     rows = ("Código;Nombres;Apellidos;Programa", "17;Íñigo;Peña;biologia", "18;Zoë;Ruiz;Física")
     path.write_text("\r\n".join(rows), encoding="cp1252")
     for _ in range(2):
-        added = aulario("chat", "person", "add", "--list", path, "--dir", campus, "-o", "json")
-        assert added.returncode == 0, added.stderr
-        assert [one["person"] for one in json_lines(added.stdout)] == ["Íñigo Peña", "Zoë Ruiz"]
-    shown = aulario("chat", "person", "show", "Íñigo Peña", "--dir", campus)
-    assert shown.stdout.split() == ["Avisos", "Biología"]
+        add_result = aulario("chat", "person", "add", "--list", path, "--dir", campus, "-o", "json")
+        assert add_result.returncode == 0, add_result.stderr
+        assert [record["person"] for record in json_lines(add_result.stdout)] == ["Íñigo Peña", "Zoë Ruiz"]
+    show_result = aulario("chat", "person", "show", "Íñigo Peña", "--dir", campus)
+    assert show_result.stdout.split() == ["Avisos", "Biología"]
 
 
 def test_namesakes_and_unknown_names_are_reported(chat: RunningChat, campus: Path, tmp_path: Path) -> None:
-    def person(*words: object) -> subprocess.CompletedProcess[str]:
-        return aulario("chat", "person", *words, "--dir", campus)
+    def person(*arguments: object) -> subprocess.CompletedProcess[str]:
+        return aulario("chat", "person", *arguments, "--dir", campus)
 
     async def create_notices() -> None:
         async with party(chat, {"ana": ["Avisos"]}):
@@ -292,12 +294,12 @@ def test_namesakes_and_unknown_names_are_reported(chat: RunningChat, campus: Pat
     asyncio.run(create_notices())
     path = tmp_path / "namesakes.csv"
     path.write_text("First name,Last name\nInés,Soto\nInés,Soto\n")
-    merged = person("add", "--list", path)
-    assert (merged.returncode, "Inés Soto is on lines 2, 3" in merged.stderr) == (0, True)
+    merge_result = person("add", "--list", path)
+    assert (merge_result.returncode, "Inés Soto is on lines 2, 3" in merge_result.stderr) == (0, True)
     assert person("list").stdout.count("Soto") == 1
     assert person("add", "--list", path, "--same-name", "separate").returncode == 0
-    for words in (("remove", "ines soto"), ("show", "Inés Sotto"), ("join", "Soto", "Avisos")):
-        unknown = person(*words)
-        assert (unknown.returncode, "similar names: Inés Soto, Inés Soto (2)" in unknown.stderr) == (1, True)
+    for arguments in (("remove", "ines soto"), ("show", "Inés Sotto"), ("join", "Soto", "Avisos")):
+        result = person(*arguments)
+        assert (result.returncode, "similar names: Inés Soto, Inés Soto (2)" in result.stderr) == (1, True)
     assert "Inés Soto (user)" in person("remove", "Inés Soto", "--as", "advertiser").stderr
     assert [person("remove", "Inés Soto").returncode for _ in range(2)] == [0, 1]

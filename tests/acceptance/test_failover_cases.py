@@ -1,4 +1,4 @@
-"""CP5 and CP8: the primary dies right after a request was sent, and with many under way."""
+"""CP5 and CP8: the primary dies right after a request was sent, or with many requests in flight."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ per_pattern = pytest.mark.parametrize("pattern", PATTERNS)
 
 
 @per_pattern
-def test_cp05_the_primary_dies_right_after_the_request_was_sent(
+def test_cp05_backup_answers_when_the_primary_dies_right_after_a_request(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     faculty, primary = healed.faculty(pattern), healed.active()
-    changes = metrics(faculty["http"])["aulario_server_changes_total"]
+    server_changes = metrics(faculty["http"])["aulario_server_changes_total"]
     program = clients.req(faculty["endpoint"])
     transaction_id = new_id()
     healed.kill(primary["pid"], signal.SIGSTOP)  # it will never read what is sent now
@@ -34,15 +34,15 @@ def test_cp05_the_primary_dies_right_after_the_request_was_sent(
     wait_for(lambda: _in_flight(faculty["http"]) == 1, "a request that waits at the faculty")
     healed.kill(primary["pid"])
 
-    (res,) = program.answers()
-    journal.saw(faculty["id"], res)
-    assert (res["transaction_id"], res["status"]) == (transaction_id, "ACCEPTED")
+    (result,) = program.answers()
+    journal.saw(faculty["id"], result)
+    assert (result["transaction_id"], result["status"]) == (transaction_id, "ACCEPTED")
     backup = healed.active()
     assert backup["name"] != primary["name"]
-    assert res["recibo"]["epoch"] > primary["epoch"]
+    assert result["recibo"]["epoch"] > primary["epoch"]
     types = [event["type"] for event in events_of(Path(backup["data"]), transaction_id)]
     assert types == ["Reserved", "Confirmed"]
-    assert metrics(faculty["http"])["aulario_server_changes_total"] > changes
+    assert metrics(faculty["http"])["aulario_server_changes_total"] > server_changes
 
 
 def _in_flight(http: str) -> float:
@@ -50,7 +50,7 @@ def _in_flight(http: str) -> float:
 
 
 @per_pattern
-def test_cp08_what_was_proposed_before_the_kill_is_confirmed_after_it(
+def test_cp08_proposal_made_before_failover_is_confirmed_after_it(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     primary = healed.active()
@@ -61,21 +61,21 @@ def test_cp08_what_was_proposed_before_the_kill_is_confirmed_after_it(
     backup = healed.active()
 
     for request, proposal in zip(requests, proposals, strict=True):
-        again = clients.peer(pattern, backup["requests"]).ask(request)
-        assert {**again, "vence": 0} == {**proposal, "vence": 0}, "the same rooms go on being held"
-        assert again["vence"] >= proposal["vence"], "no hold loses time because the servers were away"
-        res = clients.peer(pattern, backup["requests"]).ask(ack(request))
-        journal.saw(request["faculty_id"], res)
-        assert res["status"] == "ACCEPTED"
-        assert (res["aulas"], res["laboratorios"]) == (proposal["aulas"], proposal["laboratorios"])
-        assert res["recibo"]["epoch"] > primary["epoch"]
+        repeated_proposal = clients.peer(pattern, backup["requests"]).ask(request)
+        assert {**repeated_proposal, "vence": 0} == {**proposal, "vence": 0}, "the same rooms are still held"
+        assert repeated_proposal["vence"] >= proposal["vence"], "the failover does not shorten a hold"
+        result = clients.peer(pattern, backup["requests"]).ask(ack(request))
+        journal.saw(request["faculty_id"], result)
+        assert result["status"] == "ACCEPTED"
+        assert (result["aulas"], result["laboratorios"]) == (proposal["aulas"], proposal["laboratorios"])
+        assert result["recibo"]["epoch"] > primary["epoch"]
 
 
-def test_cp08_every_program_gets_one_result_when_the_primary_dies_with_requests_in_flight(
+def test_cp08_requests_in_flight_during_failover_get_one_result_each(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     primary = healed.active()
-    waiting = []
+    pending = []
     for faculty, number in itertools.product(healed.status()["faculties"], range(8)):
         request = {
             "programa": f"Programa {number}", "salones": 7, "laboratorios": 2,
@@ -84,26 +84,24 @@ def test_cp08_every_program_gets_one_result_when_the_primary_dies_with_requests_
         encoding = ENCODINGS[number % 2]
         program = clients.req(faculty["endpoint"], encoding)
         program.send(request)
-        waiting.append((faculty, program, request, encoding))
-    first = waiting[0][1].answers()  # some are through, most are under way
+        pending.append((faculty, program, request, encoding))
+    first_answers = pending[0][1].answers()  # some requests have finished, most are in flight
     healed.kill(primary["pid"])
 
     results = []
-    for i, (faculty, program, request, encoding) in enumerate(waiting):
-        (res,) = program.answers() if i else first
-        if (res["status"], res.get("code")) in LATER:
-            res = clients.request(faculty["endpoint"], request, encoding)
-        assert res["transaction_id"] == request["transaction_id"]
-        results.append(journal.saw(faculty["id"], res))
-    assert {res["status"] for res in results} == {"ACCEPTED"}
-    rooms = [room for res in results for room in (*res["aulas"], *res["laboratorios"], *res["moviles"])]
+    for i, (faculty, program, request, encoding) in enumerate(pending):
+        (result,) = program.answers() if i else first_answers
+        if (result["status"], result.get("code")) in LATER:
+            result = clients.request(faculty["endpoint"], request, encoding)
+        assert result["transaction_id"] == request["transaction_id"]
+        results.append(journal.saw(faculty["id"], result))
+    assert {result["status"] for result in results} == {"ACCEPTED"}
+    rooms = [room for result in results for room in (*result["aulas"], *result["laboratorios"], *result["moviles"])]
     assert len(rooms) == len(set(rooms)) == 32 * 9
-    assert max(res["recibo"]["epoch"] for res in results) > primary["epoch"]
+    assert max(result["recibo"]["epoch"] for result in results) > primary["epoch"]
 
 
-def test_every_section_has_its_previewed_room_when_the_primary_is_killed_while_a_plan_is_sent(
-    healed: RunningCluster, term: str, tmp_path: Path
-) -> None:
+def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningCluster, term: str, tmp_path: Path) -> None:
     """In file order, the first section of each pair would take the room that the second needs."""
     rooms_file, path = tmp_path / "rooms.csv", tmp_path / "sections.csv"
     rooms_file.write_text("room,seats,labels\nPC-1,30,computers\nA-1,40,\n")
@@ -113,11 +111,11 @@ def test_every_section_has_its_previewed_room_when_the_primary_is_killed_while_a
     path.write_text("\n".join(["course,group,seats,schedule,needs", *rows]))
     primary = healed.active()
     command = "request", "--file", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--yes"
-    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as sending:
+    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
         wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
         healed.kill(primary["pid"])
-        printed, _ = sending.communicate(timeout=4 * WITHIN_S)
-    results = [json.loads(line) for line in printed.splitlines()]
-    assert sending.returncode == 0, (tmp_path / "stderr").read_text()
+        stdout, _ = process.communicate(timeout=4 * WITHIN_S)
+    results = [json.loads(line) for line in stdout.splitlines()]
+    assert process.returncode == 0, (tmp_path / "stderr").read_text()
     assert [(result["line"], *result["aulas"]) for result in results] == list(enumerate(["A-1", "PC-1"] * 60, start=2))
     assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"

@@ -22,7 +22,7 @@ MODES = {"async": ("async", False), "lbb": ("lbb", False), "one round trip": ("a
 
 
 class Outage:
-    """A faculty whose every connection to the servers goes through relays, and those relays."""
+    """A faculty that reaches the servers only through relays, so that tests can cut its connections."""
 
     def __init__(self, faculty: FacultyConfig, requests: list[TcpRelay], heartbeats: list[TcpRelay]) -> None:
         self.faculty = faculty
@@ -30,12 +30,11 @@ class Outage:
         self._all = [*requests, *heartbeats]
 
     def cut(self) -> None:
-        """Nothing gets through, either way."""
+        """Block traffic in both directions."""
         for relay in self._all:
             relay.cut()
 
     def restore(self) -> None:
-        """All is well again."""
         for relay in self._all:
             relay.restore()
 
@@ -49,34 +48,38 @@ def _relay(stack: ExitStack, endpoint: str) -> tuple[TcpRelay, str]:
 def _relayed(stack: ExitStack, config: ClusterConfig) -> tuple[ClusterConfig, list[TcpRelay], list[TcpRelay]]:
     requests, heartbeats, servers = [], [], []
     for server in config.servers:
-        to_requests, requests_endpoint = _relay(stack, server.requests)
-        to_heartbeats, heartbeats_endpoint = _relay(stack, server.heartbeats)
-        requests.append(to_requests)
-        heartbeats.append(to_heartbeats)
+        requests_relay, requests_endpoint = _relay(stack, server.requests)
+        heartbeats_relay, heartbeats_endpoint = _relay(stack, server.heartbeats)
+        requests.append(requests_relay)
+        heartbeats.append(heartbeats_relay)
         servers.append(replace(server, requests=requests_endpoint, heartbeats=heartbeats_endpoint))
     return replace(config, servers=tuple(servers)), requests, heartbeats
 
 
 @pytest.fixture(params=MODES)
 def outage(request: pytest.FixtureRequest, running: RunningCluster, tmp_path: Path) -> Iterator[Outage]:
-    """A faculty of its own, in each mode in turn, behind relays, that follows the active server."""
+    """Start a separate faculty behind relays, once per mode, and wait until it follows the primary."""
     with ExitStack() as stack:
         config, requests, heartbeats = _relayed(stack, running.config)
-        base = running.base_port
+        base_port = running.base_port
         number, (pattern, one_round_trip) = 90 + list(MODES).index(request.param), MODES[request.param]
         faculty = replace(
-            config.faculties[0], id=number, name=f"Facultad {request.param}", pattern=pattern,
-            endpoint=f"tcp://127.0.0.1:{base + 100 + number}", http=f"http://127.0.0.1:{base + 9 - number % 2}",
-            data=tmp_path / "faculty", programs={}, one_round_trip=one_round_trip,
-        )  # fmt: skip
-        path = tmp_path / "relayed.toml"
-        relayed = replace(config, faculties=(faculty,))
-        ensure_keys(relayed)
-        path.write_text(render(relayed, tmp_path))
-        running.start_process("faculty", number, "--config", path)
-        wait_for(
-            lambda: running.wait_alive(faculty.http)["follows"] == running.active()["name"], "the faculty follows"
+            config.faculties[0],
+            id=number,
+            name=f"Facultad {request.param}",
+            pattern=pattern,
+            endpoint=f"tcp://127.0.0.1:{base_port + 100 + number}",
+            http=f"http://127.0.0.1:{base_port + 9 - number % 2}",
+            data=tmp_path / "faculty",
+            programs={},
+            one_round_trip=one_round_trip,
         )
+        path = tmp_path / "relayed.toml"
+        relayed_config = replace(config, faculties=(faculty,))
+        ensure_keys(relayed_config)
+        path.write_text(render(relayed_config, tmp_path))
+        running.start_process("faculty", number, "--config", path)
+        wait_for(lambda: running.wait_alive(faculty.http)["follows"] == running.active()["name"], "the faculty follows")
         yield Outage(faculty, requests, heartbeats)
         running.stop_process()
 
@@ -86,32 +89,35 @@ def outage(request: pytest.FixtureRequest, running: RunningCluster, tmp_path: Pa
     [("async", "SOL"), ("async", "ACK"), ("lbb", "SOL"), ("lbb", "ACK"), ("one round trip", "SOL")],
     indirect=["outage"],
 )
-def test_cp10_the_answer_is_lost_the_line_goes_down_and_comes_back(
+def test_cp10_lost_answer_and_outage_still_give_exactly_one_allocation(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, outage: Outage, lost_after: str
 ) -> None:
-    data = Path(running.active()["data"])
+    data_dir = Path(running.active()["data"])
     transaction_id = new_id()
     for relay in outage.requests:
         relay.mute_after(lost_after.encode())
     program = clients.req(outage.faculty.endpoint)
     program.send({"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term,
                   "transaction_id": transaction_id})  # fmt: skip
-    done = "Confirmed" if lost_after == "ACK" or outage.faculty.one_round_trip else "Reserved"
-    wait_for(lambda: any(event["type"] == done for event in events_of(data, transaction_id)), f"{done} in the log")
+    last_event_type = "Confirmed" if lost_after == "ACK" or outage.faculty.one_round_trip else "Reserved"
+    wait_for(
+        lambda: any(event["type"] == last_event_type for event in events_of(data_dir, transaction_id)),
+        f"{last_event_type} in the log",
+    )
     outage.cut()
     wait_for(lambda: running.wait_alive(outage.faculty.http)["follows"] is None, "the faculty knows of no server")
     outage.restore()
 
-    (res,) = program.answers()
-    journal.saw(outage.faculty.id, res)
-    assert (res["transaction_id"], res["status"]) == (transaction_id, "ACCEPTED")
-    reserved, confirmed = events_of(data, transaction_id)
+    (result,) = program.answers()
+    journal.saw(outage.faculty.id, result)
+    assert (result["transaction_id"], result["status"]) == (transaction_id, "ACCEPTED")
+    reserved, confirmed = events_of(data_dir, transaction_id)
     assert (reserved["type"], confirmed["type"]) == ("Reserved", "Confirmed")
-    assert (reserved["body"]["classrooms"], reserved["body"]["labs"]) == (res["aulas"], res["laboratorios"])
-    assert res["recibo"]["seq"] == confirmed["seq"]
+    assert (reserved["body"]["classrooms"], reserved["body"]["labs"]) == (result["aulas"], result["laboratorios"])
+    assert result["recibo"]["seq"] == confirmed["seq"]
 
 
-def test_cp10_a_request_made_while_the_line_is_down_is_answered_when_it_is_up(
+def test_cp10_request_sent_during_an_outage_is_answered_after_it(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, outage: Outage
 ) -> None:
     outage.cut()
@@ -122,6 +128,6 @@ def test_cp10_a_request_made_while_the_line_is_down_is_answered_when_it_is_up(
                   "transaction_id": transaction_id})  # fmt: skip
     wait_for(lambda: running.wait_alive(outage.faculty.http)["in_flight"] == 1, "the request waits at the faculty")
     outage.restore()
-    (res,) = program.answers()
-    journal.saw(outage.faculty.id, res)
-    assert (res["transaction_id"], res["status"]) == (transaction_id, "ACCEPTED")
+    (result,) = program.answers()
+    journal.saw(outage.faculty.id, result)
+    assert (result["transaction_id"], result["status"]) == (transaction_id, "ACCEPTED")

@@ -1,4 +1,4 @@
-"""What `aulario request` asks whoever sits at a terminal, at a cluster that runs."""
+"""Confirmation prompts of `aulario request` and `aulario term`, on a running cluster."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, e
 from tests.waiting import WITHIN_S
 
 
-def at_terminal(answers: str, *words: object) -> subprocess.CompletedProcess[str]:
-    """The finished command of somebody who typed `answers`."""
+def at_terminal(answers: str, *arguments: object) -> subprocess.CompletedProcess[str]:
+    """Run a command in a pseudo-terminal with `answers` as the typed input."""
     keyboard, terminal = os.openpty()
     try:
         os.write(keyboard, answers.encode())
         return subprocess.run(
-            [sys.executable, "-m", "ops.cli", *map(str, words)],
+            [sys.executable, "-m", "ops.cli", *map(str, arguments)],
             cwd=REPOSITORY, env=environ(), stdin=terminal, capture_output=True, text=True, check=False,
             timeout=WITHIN_S,
         )  # fmt: skip
@@ -27,80 +27,88 @@ def at_terminal(answers: str, *words: object) -> subprocess.CompletedProcess[str
         os.close(terminal)
 
 
-def test_a_slip_is_asked_about_or_noted(running: RunningCluster, term: str) -> None:
-    def words(program: str, *more: object) -> tuple[object, ...]:
-        where = "--faculty", 1, "--dir", running.directory, "--term", term
-        return "request", program, 1, 0, *where, "-o", "json", *more
+def test_similar_program_name_prompts_in_a_terminal_and_warns_in_a_script(running: RunningCluster, term: str) -> None:
+    def arguments(program: str, *extra_options: object) -> tuple[object, ...]:
+        options = "--faculty", 1, "--dir", running.directory, "--term", term
+        return "request", program, 1, 0, *options, "-o", "json", *extra_options
 
-    assert aulario(*words("Ingeniería Naval")).returncode == 0
-    meant = at_terminal("y\nn\n", *words("ingenieria naval"))
-    assert "the existing program Ingeniería Naval has a name similar" in meant.stderr
-    assert "the program already has an identical request in this term" in meant.stderr
-    assert (meant.returncode, json.loads(meant.stdout)["code"]) == (1, "REPEATED")
-    script = aulario(*words("INGENIERÍA NAVAL"))
-    assert (script.returncode, "note: the existing program Ingeniería Naval" in script.stderr) == (0, True)
-    other = aulario(*words("Ingeniería  naval", "--new"))
-    assert (other.returncode, other.stderr) == (0, "")
+    assert aulario(*arguments("Ingeniería Naval")).returncode == 0
+    interactive_result = at_terminal("y\nn\n", *arguments("ingenieria naval"))
+    assert "the existing program Ingeniería Naval has a name similar" in interactive_result.stderr
+    assert "the program already has an identical request in this term" in interactive_result.stderr
+    assert (interactive_result.returncode, json.loads(interactive_result.stdout)["code"]) == (1, "REPEATED")
+    script_result = aulario(*arguments("INGENIERÍA NAVAL"))
+    assert (script_result.returncode, "note: the existing program Ingeniería Naval" in script_result.stderr) == (
+        0,
+        True,
+    )
+    new_program_result = aulario(*arguments("Ingeniería  naval", "--new"))
+    assert (new_program_result.returncode, new_program_result.stderr) == (0, "")
 
 
-def test_rooms_are_shown_before_they_are_taken(running: RunningCluster, term: str) -> None:
+def test_review_shows_the_rooms_and_asks_before_accepting(running: RunningCluster, term: str) -> None:
     program = "Astronomía"  # no other test on the shared cluster may use it
-    words = "request", program, 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
-    unknown = at_terminal("", *words, "--review")
-    assert "has never asked for rooms: send its first request without --review" in unknown.stderr
-    assert aulario(*words).returncode == 0
-    left = at_terminal("n\n", *words, "--review", "--new")
-    assert "classrooms   2: " in left.stderr
-    assert (left.returncode, json.loads(left.stdout)["code"]) == (1, "REJECTED")
-    taken = at_terminal("y\n", *words, "--review", "--new")
-    assert (taken.returncode, json.loads(taken.stdout)["status"]) == (0, "ACCEPTED")
-    assert aulario(*words, "--review").returncode == 2, "nobody can be asked"
+    arguments = "request", program, 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
+    unknown_program_result = at_terminal("", *arguments, "--review")
+    assert "has never asked for rooms: send its first request without --review" in unknown_program_result.stderr
+    assert aulario(*arguments).returncode == 0
+    declined = at_terminal("n\n", *arguments, "--review", "--new")
+    assert "classrooms   2: " in declined.stderr
+    assert (declined.returncode, json.loads(declined.stdout)["code"]) == (1, "REJECTED")
+    accepted = at_terminal("y\n", *arguments, "--review", "--new")
+    assert (accepted.returncode, json.loads(accepted.stdout)["status"]) == (0, "ACCEPTED")
+    assert aulario(*arguments, "--review").returncode == 2, "no terminal to confirm in"
 
 
-def test_the_rest_of_a_list_waits_if_a_row_gets_another_room_than_shown(
+def test_import_asks_again_when_a_row_gets_another_room_than_previewed(
     running: RunningCluster, term: str, tmp_path: Path
 ) -> None:
-    file, said = tmp_path / "wishes.csv", tmp_path / "said"
+    file, stderr_file = tmp_path / "wishes.csv", tmp_path / "said"
     file.write_text("Programa;Aulas\nDanza;1\nPiano;1\nCanto;1\n")
-    where = "--faculty", 1, "--dir", running.directory, "--term", term
+    options = "--faculty", 1, "--dir", running.directory, "--term", term
     keyboard, terminal = os.openpty()
-    command = [sys.executable, "-m", "ops.cli", "request", "--file", *map(str, (file, *where)), "-o", "json"]
-    with said.open("wb") as stderr, subprocess.Popen(
-        command, cwd=REPOSITORY, env=environ(), stdin=terminal, stdout=subprocess.PIPE, stderr=stderr, text=True
-    ) as asking:
-        wait_for(lambda: "Send 3 requests" in said.read_text(), "it asks")
-        assert aulario("request", "Coro", 1, 0, *where).returncode == 0
+    command = [sys.executable, "-m", "ops.cli", "request", "--file", *map(str, (file, *options)), "-o", "json"]
+    with (
+        stderr_file.open("wb") as stderr,
+        subprocess.Popen(
+            command, cwd=REPOSITORY, env=environ(), stdin=terminal, stdout=subprocess.PIPE, stderr=stderr, text=True
+        ) as process,
+    ):
+        wait_for(lambda: "Send 3 requests" in stderr_file.read_text(), "the first prompt")
+        assert aulario("request", "Coro", 1, 0, *options).returncode == 0
         os.write(keyboard, b"y\n")
-        wait_for(lambda: "Send the other 2 requests, too?" in said.read_text(), "it asks again")
+        wait_for(lambda: "Send the other 2 requests, too?" in stderr_file.read_text(), "the second prompt")
         os.write(keyboard, b"y\n")
-        answers, _ = asking.communicate(timeout=WITHIN_S)
+        answers, _ = process.communicate(timeout=WITHIN_S)
     os.close(keyboard)
     os.close(terminal)
-    assert "line 2: Danza got B01-C02, not B01-C01 as shown" in said.read_text()
+    assert "line 2: Danza got B01-C02, not B01-C01 as shown" in stderr_file.read_text()
     rooms = [json.loads(line)["aulas"] for line in answers.splitlines()]
-    assert (asking.returncode, rooms) == (0, [["B01-C02"], ["B01-C03"], ["B01-C04"]])
+    assert (process.returncode, rooms) == (0, [["B01-C02"], ["B01-C03"], ["B01-C04"]])
 
 
-def test_closing_a_term_asks_in_a_terminal(running: RunningCluster, term: str) -> None:
-    where = "--dir", running.directory
-    assert aulario("request", "Solfeo", 2, 1, "--faculty", 1, "--term", term, *where).returncode == 0
-    declined = at_terminal("n\n", "term", "close", term, *where)
+def test_term_close_asks_for_confirmation_in_a_terminal(running: RunningCluster, term: str) -> None:
+    options = "--dir", running.directory
+    assert aulario("request", "Solfeo", 2, 1, "--faculty", 1, "--term", term, *options).returncode == 0
+    declined = at_terminal("n\n", "term", "close", term, *options)
     assert (declined.returncode, "ends 1 allocation in 3 rooms, and 0 pending" in declined.stderr) == (1, True)
-    assert aulario("request", "Solfeo", 1, 0, "--faculty", 1, "--term", term, *where).returncode == 0, "still open"
-    closed = at_terminal("", "term", "close", term, "--yes", *where)
+    assert aulario("request", "Solfeo", 1, 0, "--faculty", 1, "--term", term, *options).returncode == 0, "still open"
+    closed = at_terminal("", "term", "close", term, "--yes", *options)
     assert (closed.returncode, "3 classrooms and 1 lab" in closed.stdout) == (0, True)
 
 
-def test_released_sample_rooms_are_named_or_kept(running: RunningCluster, term: str, tmp_path: Path) -> None:
-    where, file = ("--dir", running.directory), tmp_path / "rooms.csv"
+def test_replacing_sample_rooms_lists_released_allocations_or_refuses_with_keep(
+    running: RunningCluster, term: str, tmp_path: Path
+) -> None:
+    options, file = ("--dir", running.directory), tmp_path / "rooms.csv"
     file.write_text("Room;Type;Seats\nB01-C03;Classroom;40\n101;Classroom;40\n")
     for name in (term, f"{term} b"):
         for program, rooms in (("Griego", 2), ("Hebreo", 1)):
-            assert aulario("request", program, rooms, 0, "--faculty", 1, "--term", name, *where).returncode == 0
-    words = "--rooms", file, "--yes", *where
-    kept = aulario("term", "open", term, *words, "--keep-allocations", "-o", "json")
-    assert (kept.returncode, json.loads(kept.stdout)["code"]) == (1, "NOT_FREE")
-    [released] = json.loads(aulario("term", "open", term, *words, "-o", "json").stdout)["released"]
+            assert aulario("request", program, rooms, 0, "--faculty", 1, "--term", name, *options).returncode == 0
+    arguments = "--rooms", file, "--yes", *options
+    refusal = aulario("term", "open", term, *arguments, "--keep-allocations", "-o", "json")
+    assert (refusal.returncode, json.loads(refusal.stdout)["code"]) == (1, "NOT_FREE")
+    [released] = json.loads(aulario("term", "open", term, *arguments, "-o", "json").stdout)["released"]
     assert (released["program"], released["rooms"]) == ("Griego", ["B01-C01", "B01-C02"])
-    table = aulario("term", "open", f"{term} b", *words).stdout
+    table = aulario("term", "open", f"{term} b", *arguments).stdout
     assert ("released     Griego: B01-C01" in table, "Hebreo" in table) == (True, False)

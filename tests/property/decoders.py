@@ -30,6 +30,7 @@ from tests.property.limits import COUNTS, IDS, TEXT_CHARS, field_broken, limit_b
 
 M = TypeVar("M")
 
+
 class Decoder(NamedTuple):
     """`decode` gives a value or raises `refuses`; `fault` says what is wrong with that value, if anything."""
 

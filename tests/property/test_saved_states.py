@@ -24,7 +24,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
-from tests.replay.kept_logs import history
+from tests.replay.kept_logs import full_history
 from tests.unit.rooms import histories, term_histories
 from tests.unit.rooms.driver import Driver, fold
 
@@ -74,15 +74,13 @@ def test_rooms_go_on_from_a_saved_state(steps: list[Any], cut: int, commands: li
 
 @settings(max_examples=150, deadline=None)
 @given(term_histories.STEPS, CUT, st.lists(term_histories.FITTING | term_histories.CORRECTIONS, max_size=10))
-def test_rooms_that_operators_changed_go_on_from_a_saved_state(
-    steps: list[Any], cut: int, commands: list[Any]
-) -> None:
+def test_rooms_that_operators_changed_go_on_from_a_saved_state(steps: list[Any], cut: int, commands: list[Any]) -> None:
     driver = term_histories.play(steps)
     check(driver, cut, [term_histories.aimed(driver, command) for command in commands])
 
 
 def test_a_history_with_every_kind_of_event_can_be_cut_anywhere() -> None:
-    driver = history()
+    driver = full_history()
     machine = driver.machine.fresh()
     for at, batch in enumerate(driver.batches):
         restored = again(machine)

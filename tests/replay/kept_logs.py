@@ -1,9 +1,9 @@
-"""Logs of every format that there ever was, kept beside what they come to: later versions must read them the same way.
+"""Stored logs of every released format, each with a summary that later versions must reproduce.
 
-    python -m tests.replay.kept_logs NAME      keep a log as this version writes it
+    python -m tests.replay.kept_logs NAME      store a log as this version writes it
 
-Run it under a new NAME before a change of the store, of a batch or of an event's version is released, and never write
-one anew: each stands for logs that are in use. A log is its whole store (LMDB's file, gzip) with every kind of event.
+Run it with a new NAME before releasing a change to the storage format, the batch encoding or an event version. Never
+regenerate a stored log: it represents logs that users have. Each is a gzipped LMDB file with every kind of event.
 """
 
 from __future__ import annotations
@@ -44,35 +44,34 @@ from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import VERSIONS
-from projections.rooms.history.export import EventExporter
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.full_history.export import EventExporter
+from projections.rooms.full_history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.undo import inverse_of
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
-KEPT = Path(__file__).parent / "logs"
+LOGS_DIR = Path(__file__).parent / "logs"
 IDENTITY = NodeIdentity("kept", "a", "1")
-PATIENT_HOLD_MS = 1_000 * HOLD_MS
+LONG_HOLD_MS = 1_000 * HOLD_MS
 OTHER_KERNEL_EVENTS = kernel.InSyncChanged(("a",)), kernel.ClockAnomaly(-3_600_000_000), kernel.ReadConfirmed()
 
 
 def rooms() -> RoomsMachine:
-    """The application that the kept logs are folded into."""
-    return RoomsMachine(CATALOG, hold_ms=PATIENT_HOLD_MS)
+    """Return the state machine that replays the stored logs."""
+    return RoomsMachine(CATALOG, hold_ms=LONG_HOLD_MS)
 
 
-def names() -> list[str]:
-    """Every log that is kept."""
-    return sorted(path.stem for path in KEPT.glob("*.json"))
+def stored_log_names() -> list[str]:
+    return sorted(path.stem for path in LOGS_DIR.glob("*.json"))
 
 
 @contextmanager
-def kept(name: str) -> Iterator[LmdbLog]:
-    """A copy of that log, opened to be read."""
+def open_stored_log(name: str) -> Iterator[LmdbLog]:
+    """Open a temporary, read-only copy of a stored log."""
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory)
-        (path / DATA_FILE).write_bytes(gzip.decompress((KEPT / f"{name}.mdb.gz").read_bytes()))
+        (path / DATA_FILE).write_bytes(gzip.decompress((LOGS_DIR / f"{name}.mdb.gz").read_bytes()))
         log = LmdbLog.open(path, readonly=True)
         try:
             yield log
@@ -80,53 +79,53 @@ def kept(name: str) -> Iterator[LmdbLog]:
             log.close()
 
 
-def kinds_of(batch: Batch) -> set[str]:
-    """Its kinds of events, each with its version."""
+def event_kinds(batch: Batch) -> set[str]:
+    """Return the batch's event kinds as application/type/version."""
     return {f"{entry.application}/{entry.type}/{entry.version}" for entry in batch.entries}
 
 
-def told(log: LmdbLog) -> dict[str, Any]:
-    """What a log comes to: the end of its chain, its kinds of events, and digests of the state and of the export."""
+def summarize(log: LmdbLog) -> dict[str, Any]:
+    """Return the log's head, its event kinds, and digests of the replayed state and of the export."""
     fold, exporter, kinds = Fold([rooms()]), EventExporter(), set()
-    exported = sha256()
+    export_hash = sha256()
     for batch in log.batches():
         fold.apply(batch)
-        kinds |= kinds_of(batch)
+        kinds |= event_kinds(batch)
         for line in exporter.feed(batch):
-            exported.update(json.dumps(line, ensure_ascii=False, sort_keys=True).encode())
+            export_hash.update(json.dumps(line, ensure_ascii=False, sort_keys=True).encode())
     head = log.head()
     return {
         "seq": head.seq, "epoch": head.epoch, "hash": head.hash.hex(), "commit_seq": log.commit_seq(),
-        "kinds": sorted(kinds), "state": digest(fold.machines["rooms"]), "export": exported.hexdigest(),
+        "kinds": sorted(kinds), "state": digest(fold.machines["rooms"]), "export": export_hash.hexdigest(),
     }  # fmt: skip
 
 
 def digest(machine: Machine) -> str:
-    """Of an application's whole state."""
+    """Return the SHA-256 of the machine's whole state."""
     assert isinstance(machine, RoomsMachine)
     return sha256(msgpack.packb(machine.inventory.to_plain())).hexdigest()
 
 
-def known_kinds() -> set[str]:
-    """Every kind of event that this version writes."""
-    of_kernel = {f"{kernel.APPLICATION}/{name}/{version}" for name, version in kernel.TYPES}
-    return of_kernel | {f"rooms/{name}/{version}" for name, version in VERSIONS.items()}
+def current_event_kinds() -> set[str]:
+    """Return every event kind that this version can write."""
+    kernel_kinds = {f"{kernel.APPLICATION}/{name}/{version}" for name, version in kernel.TYPES}
+    return kernel_kinds | {f"rooms/{name}/{version}" for name, version in VERSIONS.items()}
 
 
-def history() -> Driver:
-    """A history with every kind of event, that ends while rooms are held."""
-    driver = first_features()
-    change_rooms(driver)
+def full_history() -> Driver:
+    """Build a history that has every event kind and ends with a pending hold."""
+    driver = first_release_history()
+    correct_rooms(driver)
     share_rooms(driver)
-    keep_rooms(driver)
-    date_rooms(driver)
+    restrict_rooms(driver)
+    add_term_dates(driver)
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.record(event))
     return driver
 
 
-def first_features() -> Driver:
-    """A history of what clients could do from the first release on."""
+def first_release_history() -> Driver:
+    """Build a history that uses only the features of the first release."""
     driver = Driver(rooms())
     driver.begin_epoch(START)
     for number in range(30):
@@ -140,96 +139,98 @@ def first_features() -> Driver:
         driver.now_us += HOLD_MS * 100_000
     driver.do(RaiseAlert("OVERLOAD", None))
     driver.extend(1_000)
-    driver.now_us += PATIENT_HOLD_MS * 1_000
+    driver.now_us += LONG_HOLD_MS * 1_000
     driver.expire()
     driver.do(CloseTerm("2026-1", "operator:ana"))
     driver.do(Reserve("held", 1, "F1", 1, "P1", "2025-2", 1, 1, False))
     return driver
 
 
-def change_rooms(driver: Driver) -> None:
-    """Operators do to a term what they can do."""
+def correct_rooms(driver: Driver) -> None:
+    """Open a term from a room list, correct an allocation, replace the list and rename a room."""
     driver.do(OpenTerm("open", "2027-1", LABELLED.rooms, "operator:ana"))
     driver.do(Reserve("labelled", 1, "F1", 1, "P1", "2027-1", 1, 1, False))
-    for number, asked in enumerate((1, 4)):
-        fit = Requirements(40, ("Accesible",), ("A",))
-        driver.do(Reserve(f"fit {number}", 1, "F1", 1, "P1", "2027-1", asked, 0, False, fit))
+    for number, classrooms in enumerate((1, 4)):
+        requirements = Requirements(40, ("Accesible",), ("A",))
+        driver.do(Reserve(f"fit {number}", 1, "F1", 1, "P1", "2027-1", classrooms, 0, False, requirements))
     driver.do(Answer("fit 0", 1, True))
-    [taken] = driver.accept("fit 0").classrooms
-    changes = (Change(1, "fit 0", taken, "A3"),)
-    driver.do(Correct("correct", "2027-1", "operator:ana", "flood", (taken,), (), changes))
-    left = (*LABELLED.rooms[:1], *LABELLED.rooms[2:5])
-    driver.do(OpenTerm("relist", "2027-1", left, "operator:ana"))
-    renamed = tuple(room._replace(id="Turing") if room.id == "A3" else room for room in reversed(left))
-    driver.do(OpenTerm("rename", "2027-1", renamed, "operator:ana", (("A3", "Turing"),)))
+    [allocated_room] = driver.accept("fit 0").classrooms
+    changes = (Change(1, "fit 0", allocated_room, "A3"),)
+    driver.do(Correct("correct", "2027-1", "operator:ana", "flood", (allocated_room,), (), changes))
+    remaining_rooms = (*LABELLED.rooms[:1], *LABELLED.rooms[2:5])
+    driver.do(OpenTerm("relist", "2027-1", remaining_rooms, "operator:ana"))
+    renamed_rooms = tuple(room._replace(id="Turing") if room.id == "A3" else room for room in reversed(remaining_rooms))
+    driver.do(OpenTerm("rename", "2027-1", renamed_rooms, "operator:ana", (("A3", "Turing"),)))
 
 
 def share_rooms(driver: Driver) -> None:
-    """Two groups have one room, each at its hours. One of them moves; another request finds no room then. So it is
-    with weeks."""
+    """Share rooms by hour and by week, with a move and with requests that are denied for an overlap."""
     driver.do(OpenTerm("small", "2027-2", LABELLED.rooms[:1], "operator:ana"))
     for number, hours in enumerate((("MO 08:00-09:50", "WE 08:00-09:50"), ("MO 10:00-11:50",), ("WE 09:00-10:50",))):
-        fit = Requirements(20, (), (), hours_of(hours), f"0{number}")
-        driver.do(Reserve(f"group {number}", 1, "F1", 1, "P1", "2027-2", 1, 0, False, fit))
+        requirements = Requirements(20, (), (), hours_of(hours), f"0{number}")
+        driver.do(Reserve(f"group {number}", 1, "F1", 1, "P1", "2027-2", 1, 0, False, requirements))
         driver.do(Answer(f"group {number}", 1, True))
     driver.do(OpenTerm("larger", "2027-2", LABELLED.rooms[:2], "operator:ana"))
     changes = (Change(1, "group 1", LABELLED.rooms[0].id, None),)
     driver.do(Correct("move", "2027-2", "operator:ana", "wheelchair", (), (), changes))
     for number, weeks in enumerate(("1-7", "8", "7")):
-        fit = Requirements(20, (), ("A2",), hours_of(["TU 08:00-09:50"]), "lab", weeks_of([weeks]))
-        driver.do(Reserve(f"weeks {number}", 1, "F1", 1, "P1", "2027-2", 1 + number // 2, 0, False, fit))
+        requirements = Requirements(20, (), ("A2",), hours_of(["TU 08:00-09:50"]), "lab", weeks_of([weeks]))
+        driver.do(Reserve(f"weeks {number}", 1, "F1", 1, "P1", "2027-2", 1 + number // 2, 0, False, requirements))
         driver.do(Answer(f"weeks {number}", 1, True))
 
 
-def keep_rooms(driver: Driver) -> None:
-    """A room is kept for a faculty: another one is denied it, and gets it from an operator."""
-    common, kept = LABELLED.rooms[0], LABELLED.rooms[1]._replace(kept_for=(OwningFaculty(2, "F2"),))
-    driver.do(OpenTerm("kept", "2028-1", (common, kept), "operator:ana"))
+def restrict_rooms(driver: Driver) -> None:
+    """Restrict a room to one faculty. Another faculty is denied the room, then gets it through an operator's swap."""
+    common_room, restricted_room = LABELLED.rooms[0], LABELLED.rooms[1]._replace(kept_for=(OwningFaculty(2, "F2"),))
+    driver.do(OpenTerm("kept", "2028-1", (common_room, restricted_room), "operator:ana"))
     driver.do(Reserve("both", 1, "F1", 1, "P1", "2028-1", 2, 0, False))
     for faculty in (1, 2):
         driver.do(Reserve(f"one {faculty}", faculty, f"F{faculty}", 1, "P1", "2028-1", 1, 0, False))
         driver.do(Answer(f"one {faculty}", faculty, True))
-    changes = Change(1, "one 1", common.id, kept.id), Change(2, "one 2", kept.id, common.id)
+    changes = (
+        Change(1, "one 1", common_room.id, restricted_room.id),
+        Change(2, "one 2", restricted_room.id, common_room.id),
+    )
     driver.do(Correct("swap", "2028-1", "operator:ana", "flood", (), (), changes))
 
 
-def date_rooms(driver: Driver) -> None:
-    """A term gets dates. A room is closed for some of them, which is undone and repeated, and a request is amended."""
+def add_term_dates(driver: Driver) -> None:
+    """Set a term's dates, close a room for two weeks, undo and repeat the closure, and amend a request."""
     term, (first, second) = "2028-2", LABELLED.ids[:2]
     driver.do(OpenTerm("dated", term, LABELLED.rooms[:2], "operator:ana"))
     holiday = ("2028-09-04", "2028-09-04", "Labor Day")
     driver.do(SetTermDates("dates", term, "operator:ana", "2028-08-28", "2028-12-15", (holiday,)))
     weekly = Requirements(20, (), (first,), hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]), "A", also=("BIOL 3560 B",))
     exam = weekly._replace(wishes=(second,), hours=hours_of(["WE 09:00-11:00"]), weeks=weeks_of(["8"]))
-    for name, rooms, fit in (("weekly", 1, weekly), ("exam", 1, exam), ("denied", 2, weekly)):
-        driver.do(Reserve(name, 1, "F1", 1, "P1", term, rooms, 0, False, fit))
+    for name, rooms, requirements in (("weekly", 1, weekly), ("exam", 1, exam), ("denied", 2, weekly)):
+        driver.do(Reserve(name, 1, "F1", 1, "P1", term, rooms, 0, False, requirements))
         driver.do(Answer(name, 1, True))
     closure = CorrectPlacements(
         "close", term, "operator:ana", "painting", (first,), changes=(Change(1, "weekly", first, None),),
         at=(Period(weeks=weeks_of(["7-8"])),), allow_unplaced=True,
     )  # fmt: skip
     driver.do(closure)
-    past = RequestHistory.of(driver.batches)
-    driver.do(inverse_of(past, past.seq, "undo", "operator:ana", "late"))
+    history = RequestHistory.of(driver.batches)
+    driver.do(inverse_of(history, history.seq, "undo", "operator:ana", "late"))
     driver.do(closure._replace(transaction_id="close again"))
     amendment = Amendment(1, "weekly", 25, hours_of(["WE 08:00-10:00", "FR 08:00-10:00"]))
     driver.do(CorrectPlacements("amend", term, "faculty:1", "", amendments=(amendment,)))
 
 
-def keep(name: str) -> None:
-    """Write the log and what it comes to. Raises FileExistsError: what is kept stays."""
-    KEPT.mkdir(exist_ok=True)
+def store_log(name: str) -> None:
+    """Store the log and its summary. Raise FileExistsError rather than overwrite a stored log."""
+    LOGS_DIR.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as directory:
         log = LmdbLog.create(Path(directory), IDENTITY)
-        batches = history().batches
+        batches = full_history().batches
         log.write(LogWrite(batches=batches, commit_seq=batches[-1].last_seq))
-        expected = told(log) | {"format": FORMAT}
+        expected = summarize(log) | {"format": FORMAT}
         log.close()
         data = (Path(directory) / DATA_FILE).read_bytes()
-    with (KEPT / f"{name}.json").open("x", encoding="utf-8") as file:
+    with (LOGS_DIR / f"{name}.json").open("x", encoding="utf-8") as file:
         file.write(json.dumps(expected, indent=1) + "\n")
-    (KEPT / f"{name}.mdb.gz").write_bytes(gzip.compress(data, mtime=0))
+    (LOGS_DIR / f"{name}.mdb.gz").write_bytes(gzip.compress(data, mtime=0))
 
 
 if __name__ == "__main__":
-    keep(sys.argv[1])
+    store_log(sys.argv[1])

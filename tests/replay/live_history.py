@@ -43,9 +43,12 @@ class RecordingRooms(RoomsMachine):
     def _state(self) -> LiveState:
         state = LiveState(sha256(msgpack.packb((self.to_plain(),))).digest(), {}, {})
         for name, term in self.inventory.terms.items():
-            for (faculty_id, request_id), kept in self.inventory.confirmed(term):
+            for (faculty_id, request_id), allocation in self.inventory.confirmed(term):
                 key = name, faculty_id, transaction_id_of(request_id)
-                state.positions[key], state.rooms[key] = set(kept.positions), set(term.catalog.names(kept.positions))
+                state.positions[key], state.rooms[key] = (
+                    set(allocation.positions),
+                    set(term.catalog.names(allocation.positions)),
+                )
         return state
 
 
@@ -76,7 +79,7 @@ class LivePrimary:
         self._commit()
 
     def states(self) -> list[LiveState]:
-        """Return the state after each event, from 0 on. An event of the kernel leaves it unchanged."""
+        """Return the state after each event, starting at seq 0. Kernel events leave the state unchanged."""
         states = [self.machine.states[0]]
         for seq in range(1, self._driver.head_seq + 1):
             states.append(self.machine.states.get(seq, states[-1]))

@@ -1,4 +1,4 @@
-"""A whole cluster's directory as a released version left it, and what that version said of its logs."""
+"""A cluster directory written by a released version, with that version's output for its logs."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 ARCHIVE = Path(__file__).with_name("cluster-format-1.tar.xz")
 """Written by commit fcd682b: log format 1 with all fifteen types of event, `log export` and `allocations --all` of
-server a, and the answers that its clients kept."""
+server a, and the receipts that its clients saved."""
 
 
 class StoredCluster(NamedTuple):
-    """Its directory, what `log export` and `allocations --all` printed with `-o json`, and the answers' file."""
+    """The directory, the JSON output of `log export` and `allocations --all`, and the file of client receipts."""
 
     directory: Path
     export: str
@@ -20,12 +20,12 @@ class StoredCluster(NamedTuple):
     answers: Path
 
 
-def unpacked(place: Path) -> StoredCluster:
-    """A copy that may be written to."""
+def unpacked(target: Path) -> StoredCluster:
+    """Extract a writable copy of the cluster."""
     with tarfile.open(ARCHIVE) as archive:
-        archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # which leaves modes: keys are secret
-        archive.extractall(place)
+        archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # preserves the key files' modes
+        archive.extractall(target)
     export, allocations = (
-        (place / f"plain.{name}.jsonl").read_text(encoding="utf-8") for name in ("export", "allocations")
+        (target / f"plain.{name}.jsonl").read_text(encoding="utf-8") for name in ("export", "allocations")
     )
-    return StoredCluster(place / "plain", export, allocations, place / "results.plain.jsonl")
+    return StoredCluster(target / "plain", export, allocations, target / "results.plain.jsonl")

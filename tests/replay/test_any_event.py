@@ -1,4 +1,4 @@
-"""For generated histories with corrections, a replay to any event gives what the live server had at that event."""
+"""For generated histories with corrections, a replay to any event equals the live server's state at that event."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ MOVES = st.builds(correction, st.integers(0, 1_000), CHANGES)
 HISTORIES = st.tuples(st.lists(FITTING | MOVES, min_size=4, max_size=10), STEPS, st.lists(MOVES, max_size=4)).map(
     lambda parts: [step for part in parts for step in part]
 )
-THERE_AND_BACK = [
+MOVE_AND_MOVE_BACK = [
     Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, partial=False),
     *(correction(number, Change(0, "", "", room)) for number, room in enumerate(("A2", "A1", "A2"))),
 ]
@@ -41,7 +41,7 @@ seeded = settings(max_examples=40, derandomize=True)
 
 
 @contextmanager
-def played(steps):
+def run_on_primary(steps):
     """Yield the primary's stored log, and its state after each event."""
     primary = LivePrimary()
     primary.play(steps)
@@ -55,40 +55,49 @@ def key_of(allocation):
 
 
 def current_rooms(history):
-    """Return the rooms of each allocation. Like the server, leave out those whose last room was given back."""
-    rooms = {key_of(one): {*one.classrooms, *one.labs, *one.mobile} for one in CURRENT.allocations(history)}
+    """Return the rooms of each allocation. Like the server, omit allocations whose last room was released."""
+    rooms = {
+        key_of(allocation): {*allocation.classrooms, *allocation.labs, *allocation.mobile}
+        for allocation in CURRENT.allocations(history)
+    }
     return {key: names for key, names in rooms.items() if names}
 
 
 @seeded
 @given(HISTORIES)
-@example(THERE_AND_BACK)
-def test_a17_the_state_replayed_to_any_event_is_the_live_state_at_that_event(steps):
-    with played(steps) as (data_dir, states):
-        for seq, live in enumerate(states):
+@example(MOVE_AND_MOVE_BACK)
+def test_a17_replay_to_any_event_equals_the_live_state(steps):
+    with run_on_primary(steps) as (data_dir, states):
+        for seq, live_state in enumerate(states):
             replay = VerifiedReplay()
             with opened(data_dir) as log:
                 assert replay.apply(list(batches_until(log, 1, seq))) is None
-            assert (replay.state.seq, state_digest(replay.state)) == (seq, live.digest)
-            assert current_rooms(replay.history) == live.rooms
-            assert current_rooms(read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))) == live.rooms
+            assert (replay.state.seq, state_digest(replay.state)) == (seq, live_state.digest)
+            assert current_rooms(replay.history) == live_state.rooms
+            assert current_rooms(read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))) == live_state.rooms
 
 
 @seeded
 @given(HISTORIES)
-@example(THERE_AND_BACK)
-def test_a17_the_changes_since_any_event_are_the_difference_of_the_live_states(steps):
+@example(MOVE_AND_MOVE_BACK)
+def test_a17_changes_since_any_event_equal_the_difference_of_live_states(steps):
     def difference(before, after):
         pairs = {key: (before.rooms.get(key, set()), after.rooms.get(key, set())) for key in before.rooms | after.rooms}
         return {key: pair for key, pair in pairs.items() if pair[0] != pair[1]}
 
-    with played(steps) as (data_dir, states):
+    with run_on_primary(steps) as (data_dir, states):
         history = read_committed(data_dir, RequestHistory())
-    for seq, live in enumerate(states):
-        changes = {key_of(one.allocation): (set(one.before), set(one.after)) for one in CURRENT.changes(history, seq)}
-        assert changes == difference(live, states[-1])
-    every_step = CURRENT._replace(include_ended=True).changes(history, 0)
-    assert {(one.changed_seq, key_of(one.allocation)): (set(one.before), set(one.after)) for one in every_step} == {
+    for seq, live_state in enumerate(states):
+        changes = {
+            key_of(change.allocation): (set(change.before), set(change.after))
+            for change in CURRENT.changes(history, seq)
+        }
+        assert changes == difference(live_state, states[-1])
+    all_changes = CURRENT._replace(include_ended=True).changes(history, 0)
+    assert {
+        (change.changed_seq, key_of(change.allocation)): (set(change.before), set(change.after))
+        for change in all_changes
+    } == {
         (seq, key): pair
         for seq, (before, after) in enumerate(pairwise(states), 1)
         for key, pair in difference(before, after).items()
@@ -97,30 +106,32 @@ def test_a17_the_changes_since_any_event_are_the_difference_of_the_live_states(s
 
 @seeded
 @given(HISTORIES)
-@example(THERE_AND_BACK)
-def test_a17_a_rooms_history_has_exactly_the_periods_in_which_the_live_server_gave_it_to_someone(steps):
-    with played(steps) as (data_dir, states):
+@example(MOVE_AND_MOVE_BACK)
+def test_a17_room_history_equals_the_live_allocation_periods(steps):
+    with run_on_primary(steps) as (data_dir, states):
         history = read_committed(data_dir, RequestHistory())
     for name, term in history.terms.items():
         catalog = term.catalog
         for position, room in enumerate(catalog.rooms):
             if room.parts:
                 continue
-            covering = [other for other, bits in enumerate(catalog.bits) if bits >> position & 1]
+            covering_positions = [
+                other_position for other_position, bits in enumerate(catalog.bits) if bits >> position & 1
+            ]
             expected = set()
             for key in {key for state in states for key in state.positions if key[0] == name}:
-                for held in covering:
-                    has_it = [held in state.positions.get(key, ()) for state in states]
-                    for is_held, run in groupby(range(len(states)), key=has_it.__getitem__):
+                for held_position in covering_positions:
+                    is_held_at = [held_position in state.positions.get(key, ()) for state in states]
+                    for is_held, run in groupby(range(len(states)), key=is_held_at.__getitem__):
                         seqs = list(run)
                         if is_held:
-                            ended = history.ts_us(seqs[-1] + 1) if seqs[-1] < history.seq else None
-                            expected.add((key, seqs[0], history.ts_us(seqs[0]), ended))
+                            ended_us = history.ts_us(seqs[-1] + 1) if seqs[-1] < history.seq else None
+                            expected.add((key, seqs[0], history.ts_us(seqs[0]), ended_us))
             periods = AllocationFilter(name, None, None, room.id, include_ended=True).allocations(history)
-            assert {(key_of(one), one.seq, one.confirmed, one.ended) for one in periods} == expected
+            assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
 
 
 def test_the_explicit_example_moves_a_room_three_times():
-    with played(THERE_AND_BACK) as (_, states):
+    with run_on_primary(MOVE_AND_MOVE_BACK) as (_, states):
         rooms = [rooms for rooms, _ in groupby(state.rooms.get(("2025-2", 1, "t0")) for state in states)]
     assert rooms == [None, {LABELLED.ids[0]}, {"A2"}, {"A1"}, {"A2"}]

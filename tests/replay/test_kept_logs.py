@@ -1,4 +1,4 @@
-"""A log that an earlier version wrote is read by this one as it was read then."""
+"""Logs written by earlier versions must replay to the same state and export."""
 
 from __future__ import annotations
 
@@ -9,31 +9,41 @@ import pytest
 from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
 from projections.rooms.audit.checker import check_rooms
-from tests.replay.kept_logs import KEPT, first_features, kept, kinds_of, known_kinds, names, told
+from tests.replay.kept_logs import (
+    LOGS_DIR,
+    current_event_kinds,
+    event_kinds,
+    first_release_history,
+    open_stored_log,
+    stored_log_names,
+    summarize,
+)
 
-NOBODY = "by 'registrar'"
-"""Whom the first log names as the one who released and closed. No server ever wrote that name."""
+LEGACY_ACTOR = "by 'registrar'"
+"""The actor of releases and term closes in the oldest stored log. No real server wrote it, so the audit flags it."""
 
 
-@pytest.mark.parametrize("name", names())
-def test_a_kept_log_comes_to_what_it_came_to(name: str) -> None:
-    expected = json.loads((KEPT / f"{name}.json").read_text(encoding="utf-8"))
+@pytest.mark.parametrize("name", stored_log_names())
+def test_stored_log_replays_to_its_recorded_summary(name: str) -> None:
+    expected = json.loads((LOGS_DIR / f"{name}.json").read_text(encoding="utf-8"))
     del expected["format"]
-    with kept(name) as log:
-        assert told(log) == expected
+    with open_stored_log(name) as log:
+        assert summarize(log) == expected
         assert all(map(is_canonical, log.batches()))
-        broken = [*check_history(log.batches()), *check_rooms(log.batches())]
-    assert [one for one in broken if one.rule != "actor" or NOBODY not in one.sentence] == []
+        violations = [*check_history(log.batches()), *check_rooms(log.batches())]
+    assert [
+        violation for violation in violations if violation.rule != "actor" or LEGACY_ACTOR not in violation.sentence
+    ] == []
 
 
-def test_the_format_and_every_kind_of_event_that_is_written_are_in_a_kept_log() -> None:
-    """Keep a log for each new version: python -m tests.replay.kept_logs NAME."""
-    every = [json.loads((KEPT / f"{name}.json").read_text(encoding="utf-8")) for name in names()]
-    assert FORMAT in {one["format"] for one in every}
-    assert known_kinds() <= {kind for one in every for kind in one["kinds"]}
+def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:
+    """If this fails, store a new log: python -m tests.replay.kept_logs NAME."""
+    summaries = [json.loads((LOGS_DIR / f"{name}.json").read_text(encoding="utf-8")) for name in stored_log_names()]
+    assert FORMAT in {summary["format"] for summary in summaries}
+    assert current_event_kinds() <= {kind for summary in summaries for kind in summary["kinds"]}
 
 
-def test_servers_of_the_first_release_know_what_is_written_without_new_features() -> None:
-    """While a cluster is upgraded, one of them may follow a server of this version."""
-    known = json.loads((KEPT / "format-1.json").read_text(encoding="utf-8"))["kinds"]
-    assert set().union(*map(kinds_of, first_features().batches)) <= set(known)
+def test_first_release_features_write_only_first_release_event_kinds() -> None:
+    """During an upgrade, a backup of the first release may replicate from a primary of this version."""
+    first_release_kinds = json.loads((LOGS_DIR / "format-1.json").read_text(encoding="utf-8"))["kinds"]
+    assert set().union(*map(event_kinds, first_release_history().batches)) <= set(first_release_kinds)

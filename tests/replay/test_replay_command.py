@@ -35,8 +35,8 @@ FINAL = {"Algebra": [C9], "Chemistry": [C2]}
 GRANTED_SEQ, MOVED_SEQ, SWAPPED_SEQ, RELEASED_SEQ = 13, 14, 15, 16
 
 
-def utc_us(day, hour, minute=0, second=0):
-    return int(datetime(2025, 8, day, hour, minute, second, tzinfo=UTC).timestamp()) * 1_000_000 + 250_000
+def utc_us(day, hour, minute=0, second_period=0):
+    return int(datetime(2025, 8, day, hour, minute, second_period, tzinfo=UTC).timestamp()) * 1_000_000 + 250_000
 
 
 GRANTED_US, MOVED_US, SWAPPED_US, RELEASED_US = utc_us(3, 9), utc_us(4, 14, 30, 20), utc_us(5, 2), utc_us(6, 12)
@@ -103,7 +103,7 @@ def records(*arguments):
 
 
 def rooms(*arguments):
-    return {one["program"]: one["classrooms"] for one in records(*arguments)}
+    return {record["program"]: record["classrooms"] for record in records(*arguments)}
 
 
 @pytest.mark.parametrize(
@@ -130,30 +130,34 @@ def test_a17_replay_shows_the_allocations_at_an_event_or_a_time(cluster, at, exp
 
 
 @pytest.mark.parametrize("options", [(), ("-o", "csv", "--all"), ("-o", "json", "--program", "álgebra")])
-def test_replay_prints_what_allocations_prints(copy, options):
-    replayed, listed = (aulario(verb, copy, "--at", SWAPPED_SEQ, *options) for verb in ("replay", "allocations"))
-    assert C9 in replayed.stdout
-    assert replayed.stdout == listed.stdout
-    assert f"up to seq {SWAPPED_SEQ}, " in replayed.stderr
-    assert re.search("state digest [0-9a-f]{64}\n", replayed.stderr)
+def test_replay_and_allocations_print_the_same_output(copy, options):
+    replay_result, allocations_result = (
+        aulario(verb, copy, "--at", SWAPPED_SEQ, *options) for verb in ("replay", "allocations")
+    )
+    assert C9 in replay_result.stdout
+    assert replay_result.stdout == allocations_result.stdout
+    assert f"up to seq {SWAPPED_SEQ}, " in replay_result.stderr
+    assert re.search("state digest [0-9a-f]{64}\n", replay_result.stderr)
 
 
-def test_other_commands_accept_the_same_points_and_ignore_a_newer_snapshot(cluster, tmp_path):
+def test_other_commands_accept_at_and_ignore_a_newer_snapshot(cluster, tmp_path):
     data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), RequestHistory()
     with opened(data_dir) as log:
         catch_up(history, log, SWAPPED_SEQ)
         SnapshotFiles(data_dir, ()).write(history, log, None)
     for at, expected in ((MOVED_SEQ, MOVED), ("2025-08-03 UTC", GRANTED), (RELEASED_SEQ, FINAL)):
         assert rooms("allocations", data_dir, "--at", at) == expected
-        listed = records("room", "list", data_dir, "--taken", "--at", at)
-        assert {one["program"]: [one["id"]] for one in listed} == expected
-        assert {one["program"]: [one["room"]] for one in records("room", "week", data_dir, "--at", at)} == expected
+        room_records = records("room", "list", data_dir, "--taken", "--at", at)
+        assert {record["program"]: [record["id"]] for record in room_records} == expected
+        assert {
+            record["program"]: [record["room"]] for record in records("room", "week", data_dir, "--at", at)
+        } == expected
 
 
 def test_a17_since_shows_the_difference_between_two_points(cluster):
     def changes(*options):
         fields = "change", "program", "before", "after", "changed", "changed_by", "change_reason"
-        return [tuple(map(one.get, fields)) for one in records("replay", "--dir", cluster, *options)]
+        return [tuple(map(record.get, fields)) for record in records("replay", "--dir", cluster, *options)]
 
     move = "moved", "Algebra", [C1], [C9], MOVED_US, "operator:ana", "repair"
     swap = "moved", "Chemistry", [C3], [C2], SWAPPED_US, "operator:eva", "closer"
@@ -162,37 +166,45 @@ def test_a17_since_shows_the_difference_between_two_points(cluster):
     assert changes("--since", "2025-08-04 09:30", "--at", MOVED_SEQ) == [move]
     assert changes("--since", GRANTED_SEQ, "--room", C3) == [swap]
     assert changes("--since", 0, "--program", "Biology") == []
-    assert [(one[0], one[3]) for one in changes("--since", 0, "--program", "Biology", "--all")] == [
+    assert [(change[0], change[3]) for change in changes("--since", 0, "--program", "Biology", "--all")] == [
         ("added", [C2]), ("moved", [C3]), ("released", []),
     ]  # fmt: skip
     table = aulario("replay", "--dir", cluster, "--since", GRANTED_SEQ, "--at", MOVED_SEQ).stdout
     assert re.search(rf"moved .* Algebra +{C1} +{C9} +2025-08-04 09:30:20 +operator:ana +repair", table)
 
 
-def test_a17_a_rooms_history_has_every_holder_with_its_real_start_and_end(copy):
+def test_a17_room_history_lists_every_holder_with_start_and_end(copy):
     def history(room):
         fields = "program", "classrooms", "confirmed", "ended", "state", "moved_from", "moved_to", "reason"
-        return [tuple(map(one.get, fields)) for one in records("allocations", copy, "--all", "--room", room)]
+        return [tuple(map(record.get, fields)) for record in records("allocations", copy, "--all", "--room", room)]
 
     assert history(C1) == [("Algebra", [C1], GRANTED_US, MOVED_US, "moved", None, C9, "repair")]
     assert history(C3) == [
         ("Chemistry", [C3], GRANTED_US, SWAPPED_US, "moved", None, C2, "closer"),
         ("Biology", [C3], SWAPPED_US, RELEASED_US, "released", C2, None, "canceled"),
     ]
-    _, second = csv.DictReader(StringIO(aulario("allocations", copy, "--all", "--room", C2, "-o", "csv").stdout))
+    _, second_period = csv.DictReader(StringIO(aulario("allocations", copy, "--all", "--room", C2, "-o", "csv").stdout))
     swap = timetable().batches[-2]
-    assert (second["program"], second["seq"], second["hash"]) == ("Chemistry", str(SWAPPED_SEQ), swap.hash.hex())
-    assert [one.get("corrected") for one in records("allocations", copy, "--at", MOVED_SEQ)] == [MOVED_US, None, None]
+    assert (second_period["program"], second_period["seq"], second_period["hash"]) == (
+        "Chemistry",
+        str(SWAPPED_SEQ),
+        swap.hash.hex(),
+    )
+    assert [record.get("corrected") for record in records("allocations", copy, "--at", MOVED_SEQ)] == [
+        MOVED_US,
+        None,
+        None,
+    ]
 
 
-READING = [
+READ_COMMANDS = [
     ("replay",), ("allocations",), ("term", "list"), ("program", "list"), ("room", "list"), ("room", "use"),
     ("room", "week"), ("room", "week", C2), ("explain", C2),
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("command", READING, ids=" ".join)
-def test_every_reading_command_gives_the_same_on_a_copy_and_on_a_backup(cluster, copy, backup, command):
+@pytest.mark.parametrize("command", READ_COMMANDS, ids=" ".join)
+def test_read_commands_give_the_same_result_on_cluster_copy_and_backup(cluster, copy, backup, command):
     expected = records(*command, "--dir", cluster)
     assert expected
     for source in ((copy,), ("--dir", copy), (backup,), ("--dir", backup)):
@@ -200,12 +212,12 @@ def test_every_reading_command_gives_the_same_on_a_copy_and_on_a_backup(cluster,
 
 
 @pytest.mark.parametrize("command", [("replay",), ("room", "list"), ("audit", "check"), ("log", "export")])
-def test_a_copy_is_read_without_permission_to_write(copy, command):
+def test_copy_is_readable_without_write_permission(copy, command):
     result = aulario(*command, copy.name, cwd=copy.parent, started_with=BOUND_BY_MODES)
     assert result.returncode == 0, result.stderr
 
 
-def test_a_backup_is_audited_by_its_own_name(backup):
+def test_audit_accepts_a_backup_as_path_dir_or_config(backup):
     for source in ((backup,), ("--dir", backup), ("--config", backup / "aulario.toml")):
         [findings] = records("audit", "check", *source)
         assert (findings["ok"], findings["logs"][0]["events"]) == (True, RELEASED_SEQ)
@@ -213,7 +225,7 @@ def test_a_backup_is_audited_by_its_own_name(backup):
 
 
 @pytest.mark.parametrize("command", [("replay",), ("allocations",), ("audit", "check"), ("log", "verify")])
-def test_a_backup_whose_log_was_replaced_by_an_older_one_is_damaged(backup, tmp_path, command):
+def test_backup_with_an_older_log_is_reported_as_damaged(backup, tmp_path, command):
     target = shutil.copytree(backup, tmp_path / "backup", ignore=shutil.ignore_patterns("log"))
     store(target / "log", timetable().batches[:-1])
     result = aulario(*command, target)
@@ -221,7 +233,7 @@ def test_a_backup_whose_log_was_replaced_by_an_older_one_is_damaged(backup, tmp_
 
 
 @pytest.mark.parametrize("command", [("program", "list"), ("room", "list"), ("room", "use"), ("room", "week")])
-def test_a_copy_with_several_terms_asks_for_one(cluster, tmp_path, command):
+def test_copy_with_several_terms_requires_the_term_option(cluster, tmp_path, command):
     driver = timetable()
     driver.allocate("later", 1, 0, term="2026-1")
     data_dir = store(tmp_path / "copy", driver.batches)
@@ -232,7 +244,7 @@ def test_a_copy_with_several_terms_asks_for_one(cluster, tmp_path, command):
     assert records(*command, data_dir, "--dir", cluster) == records(*command, data_dir, "--term", TERM)
 
 
-def test_a_copy_takes_the_time_zone_of_its_own_cluster_or_of_the_one_that_is_named(cluster, copy, tmp_path):
+def test_copy_uses_the_time_zone_of_the_default_or_named_cluster(cluster, copy, tmp_path):
     (tmp_path / "cluster").symlink_to(cluster)
     for options, cwd in (((), tmp_path), (("--dir", cluster), copy), (("--config", cluster / "aulario.toml"), copy)):
         result = aulario("replay", copy, "--at", "2025-08-04 09:30:20", *options, cwd=cwd)
@@ -244,28 +256,28 @@ def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
     driver.begin_epoch()
     driver.allocate("Algebra", 3, 0)
     granted_seq = driver.batches[-1].last_seq
-    renamed = tuple(room._replace(id="Turing") if room.id == C9 else room for room in default_catalog().rooms)
+    renamed_rooms = tuple(room._replace(id="Turing") if room.id == C9 else room for room in default_catalog().rooms)
     for driver.now_us, command in (
         (MOVED_US, Correct("move", TERM, "operator:ana", "repair", (), (), (Change(1, "Algebra", C1, C9),))),
         (SWAPPED_US, Correct("shrink", TERM, "operator:eva", "unused", (), (), (Change(1, "Algebra", C2, ""),))),
-        (RELEASED_US, OpenTerm("rename", TERM, renamed, "operator:ana", ((C9, "Turing"),))),
+        (RELEASED_US, OpenTerm("rename", TERM, renamed_rooms, "operator:ana", ((C9, "Turing"),))),
     ):
         driver.do(command)
     data_dir = store(tmp_path / "log", driver.batches)
 
-    def shown(fields, *options):
-        return [tuple(map(one.get, fields.split())) for one in records("replay", data_dir, *options)]
+    def replay_fields(fields, *options):
+        return [tuple(map(record.get, fields.split())) for record in records("replay", data_dir, *options)]
 
-    net = "change changed change_reason", "--since", granted_seq
-    assert shown(*net) == [("moved", SWAPPED_US, "unused")]
-    assert shown(*net, "--room", C1) == [("moved", MOVED_US, "repair")]
-    assert shown(*net, "--room", C2) == [("released", SWAPPED_US, "unused")]
-    assert shown(*net, "--room", C3) == []
-    assert shown("change before after", "--since", driver.batches[-2].last_seq) == [
+    net_changes = "change changed change_reason", "--since", granted_seq
+    assert replay_fields(*net_changes) == [("moved", SWAPPED_US, "unused")]
+    assert replay_fields(*net_changes, "--room", C1) == [("moved", MOVED_US, "repair")]
+    assert replay_fields(*net_changes, "--room", C2) == [("released", SWAPPED_US, "unused")]
+    assert replay_fields(*net_changes, "--room", C3) == []
+    assert replay_fields("change before after", "--since", driver.batches[-2].last_seq) == [
         ("renamed", [C3, C9], [C3, "Turing"])
     ]
-    assert shown("classrooms state ended", "--all", "--room", C2) == [([C2], "released", SWAPPED_US)]
-    assert shown("classrooms state confirmed", "--all", "--room", C9) == [(["Turing"], "confirmed", MOVED_US)]
+    assert replay_fields("classrooms state ended", "--all", "--room", C2) == [([C2], "released", SWAPPED_US)]
+    assert replay_fields("classrooms state confirmed", "--all", "--room", C9) == [(["Turing"], "confirmed", MOVED_US)]
 
 
 @pytest.mark.parametrize(
@@ -281,17 +293,17 @@ def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
         (("--at", 1, "--term", TERM), f"there is no term {TERM}"),
     ],
 )
-def test_a_point_that_is_unclear_is_refused_with_the_cause(copy, options, cause):
+def test_invalid_replay_point_is_rejected_with_the_cause(copy, options, cause):
     result = aulario("replay", copy, *options, environ={"TZ": "Europe/Madrid", "LANG": "C.UTF-8"})
     assert (result.returncode, result.stdout, cause in result.stderr) == (2, "", True), result.stderr
 
 
-def test_room_list_does_not_invent_free_rooms_before_the_term_was_opened(cluster):
+def test_room_list_fails_at_a_point_before_the_term_was_opened(cluster):
     result = aulario("room", "list", "--dir", cluster, "--at", 1)
     assert (result.returncode, result.stdout) == (2, "")
 
 
-def test_a17_a_flipped_bit_is_named_and_the_events_before_it_can_be_replayed(tmp_path):
+def test_a17_corrupt_event_is_reported_and_earlier_events_still_replay(tmp_path):
     file = store(tmp_path / "log", timetable().batches) / DATA_FILE
     file.write_bytes(file.read_bytes().replace(b"closer", b"closes"))
     result = aulario("replay", file.parent)
@@ -314,32 +326,35 @@ INTO_A_TAKEN_ROOM = events.Corrected(1, ((1, "Algebra", *map(default_catalog().i
         (Event("Released", 1, "faculty:1", "Algebra", (1, 0.5)), "encoding"),
     ],
 )
-def test_a17_a_forged_event_with_valid_hashes_is_named(tmp_path, forged, rule):
+def test_a17_forged_event_with_valid_hashes_is_reported(tmp_path, forged, rule):
     batches = timetable().batches
-    last = batches[-1]
-    entry = last.entries[0]._make((0, events.NAME, *forged))
-    batch = encode_batch(last.epoch, last.last_seq + 1, last.hash, last.ts_us, [entry])
+    last_batch = batches[-1]
+    entry = last_batch.entries[0]._make((0, events.NAME, *forged))
+    batch = encode_batch(last_batch.epoch, last_batch.last_seq + 1, last_batch.hash, last_batch.ts_us, [entry])
     result = aulario("replay", store(tmp_path / "log", [*batches, batch]))
     assert (result.returncode, result.stdout) == (4, "")
     assert f"breaks a rule at seq {RELEASED_SEQ + 1}: {rule}: " in result.stderr
 
 
-def test_the_log_of_another_application_is_not_called_damaged(tmp_path):
+def test_log_of_another_application_is_a_usage_error_not_corruption(tmp_path):
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    [first] = driver.batches
-    entry = first.entries[0]._make((0, "chat", "GroupCreated", 1, "operator:ana", "", ("Chess",)))
-    result = aulario("replay", store(tmp_path / "log", [first, encode_batch(1, 2, first.hash, first.ts_us, [entry])]))
+    [first_batch] = driver.batches
+    entry = first_batch.entries[0]._make((0, "chat", "GroupCreated", 1, "operator:ana", "", ("Chess",)))
+    result = aulario(
+        "replay",
+        store(tmp_path / "log", [first_batch, encode_batch(1, 2, first_batch.hash, first_batch.ts_us, [entry])]),
+    )
     assert (result.returncode, "application 'chat'" in result.stderr) == (2, True), result.stderr
 
 
-def test_events_after_the_commit_point_are_left_out_and_counted(tmp_path):
+def test_uncommitted_events_are_omitted_and_counted(tmp_path):
     data_dir = store(tmp_path / "log", timetable().batches, commit_seq=MOVED_SEQ)
     assert rooms("replay", data_dir) == MOVED
     assert "2 later events left out" in aulario("replay", data_dir).stderr
 
 
-def test_only_a_long_job_reports_progress(capsys):
+def test_progress_is_printed_at_most_once_per_interval(capsys):
     now_s = 0.0
     with progress("replaying events", lambda: now_s) as report:
         report(10, 200)

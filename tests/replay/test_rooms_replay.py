@@ -1,4 +1,4 @@
-"""The state is a function of the log alone: rebuilt from its bytes it is the state that wrote it."""
+"""The state depends only on the log: replaying the stored bytes rebuilds the live state."""
 
 from __future__ import annotations
 
@@ -38,33 +38,33 @@ print(driver.batches[-1].hash.hex(), sha256(msgpack.packb(driver.machine.to_plai
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
-def test_the_rebuilt_state_is_the_live_state_at_every_position(steps: list[Any]) -> None:
+def test_replayed_state_equals_live_state_after_every_batch(steps: list[Any]) -> None:
     driver = play(steps)
-    live = machine()
-    for rebuilt, batch in zip(replays(driver.machine, driver.batches), driver.batches, strict=True):
-        fold(live, batch)
-        assert rebuilt.to_plain() == live.to_plain()
-        assert rebuilt.next_deadline() == live.next_deadline()
+    live_machine = machine()
+    for replayed_machine, batch in zip(replays(driver.machine, driver.batches), driver.batches, strict=True):
+        fold(live_machine, batch)
+        assert replayed_machine.to_plain() == live_machine.to_plain()
+        assert replayed_machine.next_deadline() == live_machine.next_deadline()
     if driver.batches:
-        assert rebuilt.to_plain() == driver.machine.to_plain()
+        assert replayed_machine.to_plain() == driver.machine.to_plain()
 
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
-def test_a_rebuilt_machine_decides_as_the_live_one(steps: list[Any]) -> None:
+def test_replayed_machine_makes_the_same_decisions_as_the_live_machine(steps: list[Any]) -> None:
     driver = play(steps)
-    rebuilt = driver.machine.fresh()
+    replayed_machine = driver.machine.fresh()
     for batch in driver.batches:
-        fold(rebuilt, decode_batch(batch.data))
+        fold(replayed_machine, decode_batch(batch.data))
     for step in steps:
         if not (isinstance(step, tuple) and step[0] in ("advance", "extend")):
-            assert rebuilt.decide(step, driver.now_us) == driver.machine.decide(step, driver.now_us)
-    assert rebuilt.due(driver.now_us, 100) == driver.machine.due(driver.now_us, 100)
+            assert replayed_machine.decide(step, driver.now_us) == driver.machine.decide(step, driver.now_us)
+    assert replayed_machine.due(driver.now_us, 100) == driver.machine.due(driver.now_us, 100)
 
 
 @settings(max_examples=50, deadline=None)
 @given(STEPS)
-def test_the_state_is_plain_data_and_every_event_can_be_exported(steps: list[Any]) -> None:
+def test_state_is_serializable_and_every_event_is_exported(steps: list[Any]) -> None:
     driver = play(steps)
     msgpack.packb(driver.machine.to_plain())
     exporter = EventExporter()
@@ -72,7 +72,7 @@ def test_the_state_is_plain_data_and_every_event_can_be_exported(steps: list[Any
     assert [line["seq"] for line in lines] == list(range(1, len(lines) + 1))
 
 
-def test_the_same_history_is_the_same_bytes_whatever_the_hash_seed() -> None:
+def test_log_and_state_bytes_do_not_depend_on_the_python_hash_seed() -> None:
     digests = {
         subprocess.run(
             [sys.executable, "-c", HISTORY],

@@ -1,4 +1,4 @@
-"""What a snapshot holds for a kept log. If it changes, servers must not use the snapshots of before."""
+"""Snapshot contents for a stored log. When they change, the layout must change so that old snapshots are ignored."""
 
 from __future__ import annotations
 
@@ -12,36 +12,36 @@ from es.log.snapshot import Projection, Snapshot, catch_up, restore, state_diges
 from es.replication.fold import Fold
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery
-from tests.replay.kept_logs import KEPT, kept, rooms
+from tests.replay.kept_logs import LOGS_DIR, open_stored_log, rooms
 
-NEWEST = "rooms-weeks"
-SAVED = {
+NEWEST_LOG = "rooms-weeks"
+SNAPSHOT_DIGESTS = {
     ("state", "rooms 2"): "0147ce12da8e468e",
     ("history", "2"): "4bf36d1092d8a40a",
 }
-"""By name and layout. After a change of what is saved, raise the layout and write the new digest here."""
+"""By projection name and layout. When the saved data changes, increment the layout and record the new digest here."""
 
 
-def test_another_form_has_another_layout() -> None:
-    found = {}
+def test_snapshot_contents_do_not_change_without_a_new_layout() -> None:
+    digests = {}
     projections: tuple[Projection, ...] = Fold([rooms()]), RequestHistory()
-    with kept(NEWEST) as log:
+    with open_stored_log(NEWEST_LOG) as log:
         for projection in projections:
             catch_up(projection, log, log.commit_seq())
             digest = sha256(msgpack.packb(projection.to_plain())).hexdigest()[:16]
-            found[projection.name, projection.layout] = digest
-    assert found == SAVED
+            digests[projection.name, projection.layout] = digest
+    assert digests == SNAPSHOT_DIGESTS
 
 
 def test_stored_snapshots_with_dates_equal_a_replay_of_their_log() -> None:
-    saved = msgpack.unpackb(gzip.decompress((KEPT / "rooms-dates.snapshots.gz").read_bytes()))
-    with kept("rooms-dates") as log:
+    snapshots = msgpack.unpackb(gzip.decompress((LOGS_DIR / "rooms-dates.snapshots.gz").read_bytes()))
+    with open_stored_log("rooms-dates") as log:
         for restored, replayed in ((Fold([rooms()]), Fold([rooms()])), (RequestHistory(), RequestHistory())):
-            restore(restored, Snapshot(log.commit_seq(), log.head().hash, saved[restored.name]))
+            restore(restored, Snapshot(log.commit_seq(), log.head().hash, snapshots[restored.name]))
             catch_up(replayed, log, log.commit_seq())
             assert state_digest(restored) == state_digest(replayed)
     query = PlacementQuery(restored, "2028-2")
-    assert [(one.room, one.section.names) for one in query.meetings_on(date(2028, 10, 11))] == [
+    assert [(meeting.room, meeting.section.names) for meeting in query.meetings_on(date(2028, 10, 11))] == [
         ("A2", ("P1 A", "BIOL 3560 B"))
     ]
-    assert [one.unplaced.date_ranges() for one in query.unplaced()] == [[(date(2028, 10, 18), date(2028, 10, 18))]]
+    assert [entry.unplaced.date_ranges() for entry in query.unplaced()] == [[(date(2028, 10, 18), date(2028, 10, 18))]]

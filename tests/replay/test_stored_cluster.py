@@ -1,4 +1,4 @@
-"""What a released version stored is what it was to every later one."""
+"""A cluster directory written by a released version must read the same in every later version."""
 
 from __future__ import annotations
 
@@ -12,23 +12,26 @@ from tests.unit.ops.command import aulario
 
 
 @pytest.fixture(scope="module")
-def stored(tmp_path_factory: pytest.TempPathFactory) -> StoredCluster:
+def stored_cluster(tmp_path_factory: pytest.TempPathFactory) -> StoredCluster:
     return unpacked(tmp_path_factory.mktemp("stored"))
 
 
 @pytest.mark.parametrize("server", ["server-a", "server-b"])
-def test_a_stored_log_verifies_and_reads_as_it_did(stored: StoredCluster, server: str) -> None:
-    data: Path = stored.directory / server
-    verified = aulario("log", "verify", data, "-o", "json")
-    assert (verified.returncode, verified.stderr) == (0, "")
-    assert (json.loads(verified.stdout)["events"], json.loads(verified.stdout)["unsigned_events"]) == (67, 0)
-    assert aulario("log", "export", data, "-o", "json").stdout == stored.export
-    assert aulario("allocations", data, "--all", "-o", "json").stdout == stored.allocations
+def test_stored_log_verifies_and_gives_the_recorded_output(stored_cluster: StoredCluster, server: str) -> None:
+    data_dir: Path = stored_cluster.directory / server
+    verification = aulario("log", "verify", data_dir, "-o", "json")
+    assert (verification.returncode, verification.stderr) == (0, "")
+    assert (json.loads(verification.stdout)["events"], json.loads(verification.stdout)["unsigned_events"]) == (67, 0)
+    assert aulario("log", "export", data_dir, "-o", "json").stdout == stored_cluster.export
+    assert aulario("allocations", data_dir, "--all", "-o", "json").stdout == stored_cluster.allocations
 
 
-def test_stored_logs_bear_out_what_clients_were_told(stored: StoredCluster) -> None:
-    checked = aulario("audit", "check", "--dir", stored.directory, "--receipts", stored.answers)
-    assert checked.returncode == 0, checked.stdout
-    compared, answers = checked.stdout.splitlines()[2:]
-    assert (compared, answers.endswith(" checked, 0 other results skipped, no violations")) == ("logs equal", True)
-    assert answers.startswith("14 receipts (11 accepted, 1 refused, 1 released, 1 closed)")
+def test_stored_logs_match_the_receipts_that_clients_received(stored_cluster: StoredCluster) -> None:
+    audit = aulario("audit", "check", "--dir", stored_cluster.directory, "--receipts", stored_cluster.answers)
+    assert audit.returncode == 0, audit.stdout
+    comparison_line, receipts_line = audit.stdout.splitlines()[2:]
+    assert (comparison_line, receipts_line.endswith(" checked, 0 other results skipped, no violations")) == (
+        "logs equal",
+        True,
+    )
+    assert receipts_line.startswith("14 receipts (11 accepted, 1 refused, 1 released, 1 closed)")

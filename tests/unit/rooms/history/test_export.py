@@ -12,7 +12,7 @@ from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
-from tests.replay.kept_logs import history
+from tests.replay.kept_logs import full_history
 from tests.unit.rooms.driver import Driver
 
 TRANSACTION = str(uuid.UUID(int=5))
@@ -101,7 +101,7 @@ def test_another_applications_events_are_shown_as_they_are() -> None:
 
 def test_rows_say_the_same_and_skipped_batches_are_remembered() -> None:
     every, rows, late = EventExporter(), EventExporter(), EventExporter()
-    batches = history().batches
+    batches = full_history().batches
     for batch in batches[: len(batches) // 2]:
         late.skip(batch)
     for number, batch in enumerate(batches):
