@@ -88,7 +88,7 @@ def _print(
         return
     table = list(rows)
     shown = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
-    print_table(table, shown, whole=LIST_COLUMNS)
+    print_table(table, shown)
 
 
 def _dated_fields(history: RequestHistory, allocation: Allocation, output: str, is_one_room: bool) -> dict[str, Any]:

@@ -212,7 +212,7 @@ def _print_shortfall(explained: ExplainedRequest) -> None:
         for line, blocker in enumerate(blockers)
     ]
     if rows:
-        print_table(rows, ("room", "seats", "when", "taken by"), f"\n{say('shortfall.title')}:", ("room", "when"))
+        print_table(rows, ("room", "seats", "when", "taken by"), f"\n{say('shortfall.title')}:")
     if shortfall.more_blocked:
         click.echo(say("shortfall.more", count=shortfall.more_blocked))
     if shortfall.competitors:

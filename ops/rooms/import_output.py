@@ -122,7 +122,7 @@ def print_moves(preview: ListPreview) -> None:
     ]
     if rows:
         columns = "section", "hours", "from", "to"
-        print_table(rows, columns, f"\n{count(len(rows), 'existing allocation')} will move:", whole=columns)
+        print_table(rows, columns, f"\n{count(len(rows), 'existing allocation')} will move:")
 
 
 def print_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[MismatchCause]) -> None:

@@ -44,9 +44,7 @@ def program() -> None:
 @log_options
 @term_option
 @output_option(TABLE, JSON, CSV, XLSX)
-def list_programs(
-    cluster: ClusterOptions, term: str | None, output: str
-) -> None:
+def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> None:
     """List every program with its number of requests and denials in a term, the total rooms it requested, and the rooms
     it has now.
 
@@ -72,7 +70,7 @@ def list_programs(
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
     columns = [*COLUMNS, *used_columns(rows, APPENDED_COLUMNS)]
     if output == TABLE:
-        print_table(rows, columns, whole=APPENDED_COLUMNS)
+        print_table(rows, columns)
     else:
         print_rows(rows, columns, output)
 

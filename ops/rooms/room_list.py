@@ -112,7 +112,7 @@ def list_rooms(
     ]  # fmt: skip
     columns = [*(column for column in COLUMNS if column not in hidden), *used_columns(rows, APPENDED_COLUMNS)]
     if output == TABLE:
-        print_table(rows, columns, whole=APPENDED_COLUMNS)
+        print_table(rows, columns)
     else:
         print_rows(rows, columns, output)
 

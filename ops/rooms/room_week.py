@@ -106,7 +106,7 @@ def _print_week(rows: Sequence[Mapping[str, Any]], notes: Sequence[str], output:
     if output == TABLE:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         shown = [column for column in columns if column not in empty]
-        print_table(({**row, "day": row["day"] or "all week"} for row in rows), shown, whole=APPENDED_COLUMNS)
+        print_table(({**row, "day": row["day"] or "all week"} for row in rows), shown)
     else:
         print_rows(rows, columns, output)
     for note in notes:

@@ -7,17 +7,19 @@ import csv
 import json
 import re
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from functools import cache, lru_cache
+from functools import cache
 from io import StringIO
-from itertools import chain, zip_longest
 from typing import TYPE_CHECKING, Any, TextIO, TypeVar
 
 import click
 
 from es.name_validation import without_joiners
+from ops.terminal.abbreviations import short_hash
+from ops.terminal.grid import print_unlimited, print_wrapped
 from ops.terminal.time_zone import local, zone_name
+from ops.terminal.wrapping import echo, terminal_width
 
 if TYPE_CHECKING:
     from nodes.rooms.wire.schema import Receipt
@@ -28,11 +30,7 @@ CSV = "csv"
 XLSX = "xlsx"
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-COLUMN_CHARS_MAX = 44
-"""On a terminal, columns are never truncated below this width."""
-LAST_COLUMN_CHARS_MIN = 10
-"""The last column is never narrowed below this width."""
-CELLS_CACHED = 4_096
+EMPTY_CELL = "-"
 
 FORMULA_BEGINS = ("=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20")
 """Prefixes that make a spreadsheet treat text as a formula. The last four are full-width forms of the others."""
@@ -91,35 +89,21 @@ def csv_text(rows: Iterable[Sequence[Any]]) -> str:
     return text.getvalue()
 
 
-def print_table(
-    rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title: str | None = None, whole: Collection[str] = ()
-) -> None:
-    """Print a table that fits the terminal. If stdout is not a terminal, the width is unlimited.
+def print_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title: str | None = None) -> None:
+    """Print a table with every value in full. In a terminal, long cells are wrapped to fit its width.
 
-    Columns wider than COLUMN_CHARS_MAX are truncated, except those in `whole`. In a narrow terminal the gaps shrink
-    first, then the last column wraps. If the table still does not fit, each row is printed as a block with one line per
-    column.
+    For a long table in which each row should take one line, use `ops.terminal.listing.print_listing`.
     """
-    from rich.cells import cell_len
-
     if title is not None:
-        click.echo(title)
-    cells = [list(map(_cell, map(row.get, columns))) for row in rows]
-    *others, last = (max(map(cell_len, set(column))) for column in zip(columns, *cells, strict=True))
-    if not sys.stdout.isatty():
-        _print_grid(columns, cells, [*others, last], columns, roomy=True)
+        echo(title)
+    cells = [list(map(cell_text, map(row.get, columns))) for row in rows]
+    width = terminal_width()
+    if width is None:
+        print_unlimited(columns, cells)
         return
-    from shutil import get_terminal_size
-
-    others = [min(width, COLUMN_CHARS_MAX) for width in others]
-    room = get_terminal_size().columns - sum(others)
-    wide, narrow = room - _gaps(columns, roomy=True), room - _gaps(columns, roomy=False)
-    if wide >= min(last, COLUMN_CHARS_MAX):
-        _print_grid(columns, cells, [*others, min(last, wide)], whole, roomy=True)
-    elif narrow >= min(last, LAST_COLUMN_CHARS_MIN):
-        _print_grid(columns, cells, [*others, min(last, narrow)], whole, roomy=False)
-    else:
-        _print_blocks(columns, cells)
+    print_wrapped(columns, cells, width)
+    if title is not None:
+        click.echo()  # a titled table is one section of a longer output
 
 
 def print_timed_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str]) -> None:
@@ -127,66 +111,6 @@ def print_timed_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str])
     zoned = f"time ({zone_name()})"
     shown = [zoned if column == "time" else column for column in columns]
     print_table(({**row, zoned: row["time"]} for row in rows), shown)
-
-
-def _gaps(columns: Sequence[str], *, roomy: bool) -> int:
-    """Return the total width of a line's margins and gaps between columns."""
-    return 3 * len(columns) + 1 if roomy else len(columns) - 1
-
-
-def _print_grid(
-    columns: Sequence[str], cells: Sequence[Sequence[str]], widths: Sequence[int], whole: Collection[str],
-    *, roomy: bool,
-) -> None:  # fmt: skip
-    from rich.cells import cell_len, set_cell_size
-
-    is_short = max((len(row[-1]) for row in cells), default=0) <= COLUMN_CHARS_MAX
-    folds = [column in whole for column in columns[:-1]] + [is_short or columns[-1] in whole]
-    margin, gap = ("  ", "   ") if roomy else ("", " ")
-
-    @lru_cache(maxsize=CELLS_CACHED)  # most columns repeat a few values
-    def padded(cell: str, width: int, can_fold: bool) -> Sequence[str]:
-        """Return the lines of a table cell, wrapped or truncated to the column's width and padded with spaces."""
-        if cell.isascii() and len(cell) <= width:
-            return (cell.ljust(width),)
-        pieces = (cell,) if cell_len(cell) <= width else _fit_cell(cell, width, can_fold)
-        return [set_cell_size(piece, width) for piece in pieces]
-
-    def lines(row: Sequence[str]) -> Iterator[str]:
-        for line in zip_longest(*map(padded, row, widths, folds), fillvalue=""):
-            yield margin + gap.join(map(set_cell_size, line, widths) if "" in line else line) + margin
-
-    width = sum(widths) + _gaps(columns, roomy=roomy)
-    dash = "\N{BOX DRAWINGS LIGHT HORIZONTAL}" if sys.stdout.encoding.lower().startswith("utf") else "-"
-    edge, rule = ([" " * width], f" {dash * (width - 2)} ") if roomy else ([], dash * width)
-    head = "\n".join(lines(columns))
-    head = click.style(head, bold=True) if sys.stdout.isatty() else head
-    sys.stdout.writelines(f"{line}\n" for line in (*edge, head, rule, *chain.from_iterable(map(lines, cells)), *edge))
-    sys.stdout.flush()
-
-
-def _fit_cell(text: str, width: int, can_fold: bool) -> Sequence[str]:
-    """Fit overlong text into a column: wrap it between words if `can_fold`, otherwise truncate it."""
-    from rich.cells import cell_len, chop_cells, set_cell_size
-
-    if not can_fold:
-        return (set_cell_size(text, width - 1) + "\N{HORIZONTAL ELLIPSIS}",)
-    lines = [""]
-    for word in re.findall(r"\s*\S+\s*", text):
-        if lines[-1] and cell_len(lines[-1] + word.rstrip()) > width:
-            lines.append("")
-        begin, *others = chop_cells(word, width) if cell_len(word.rstrip()) > width else (word,)
-        lines[-1] += begin
-        lines += others
-    return lines
-
-
-def _print_blocks(columns: Sequence[str], cells: Sequence[Sequence[str]]) -> None:
-    width = max(map(len, columns))
-    for row in cells:
-        click.echo()
-        for column, cell in zip(columns, row, strict=True):
-            click.echo(f"{column:<{width}}  {cell}")
 
 
 def printable(text: str) -> str:
@@ -215,7 +139,7 @@ def time_text(ts_us: int) -> str:
 def receipt_line(receipt: Receipt) -> str:
     """Format a receipt as one human-readable line."""
     copies = "1 copy" if receipt.copies == 1 else f"{receipt.copies} copies"
-    return f"receipt      epoch {receipt.epoch}, seq {receipt.seq}, {copies}, hash {receipt.hash}"
+    return f"receipt      epoch {receipt.epoch}, seq {receipt.seq}, {copies}, hash {short_hash(receipt.hash)}"
 
 
 def in_order(name: str) -> list[tuple[int, str]]:
@@ -237,10 +161,11 @@ def _sheet_cell(value: Any) -> Any:
     return value if value is None or isinstance(value, int | float | datetime) else printable(_text_of(value))
 
 
-def _cell(value: object) -> str:
+def cell_text(value: object) -> str:
+    """Return a value as the text of a table cell."""
     if type(value) is str and value.isprintable():
         return value
-    return "-" if value is None else printable(_text_of(value))
+    return EMPTY_CELL if value is None else printable(_text_of(value))
 
 
 def _text_of(value: object) -> str:

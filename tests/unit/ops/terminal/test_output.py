@@ -3,56 +3,31 @@
 from __future__ import annotations
 
 import csv
-import io
 import json
-import os
-import pty
 import re
 import subprocess
 import sys
-import termios
-from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from ops.terminal.output import in_a_row, print_rows, print_table, printable
+from ops.terminal.wrapping import echo
+from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 
-STYLE = re.compile(r"\x1b\[[0-9;]*m")
 STATUS_COLUMNS = ("process", "state", "pid", "role", "epoch", "seq", "in_sync", "endpoint")
 STATUS = ["faculty-10", "running", 1234567, None, None, None, None, "tcp://127.0.0.1:20199"]
 EVENT_COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 EVENT = [12, "2026-11-22 21:48:41.123", 3, "faculty:10", "ProgramRegistered", "tx 362546fd-a4c2 " * 9]
 
 
-def on_terminal(
-    columns: tuple[str, ...], values: list[object], width: int, whole: tuple[str, ...] = ()
-) -> list[str]:
-    """The lines of a table with one row, as a terminal of that width gets them."""
-    row = dict(zip(columns, values, strict=True))
-    code = f"from ops.terminal.output import print_table\nprint_table([{row!r}], {columns!r}, whole={whole!r})"
-    terminal, stdout = pty.openpty()
-    try:
-        termios.tcsetwinsize(stdout, (24, width))
-        environ = {name: value for name, value in os.environ.items() if name not in ("COLUMNS", "LINES")}
-        subprocess.run(
-            [sys.executable, "-c", code], cwd=REPOSITORY, stdin=stdout, stdout=stdout, stderr=stdout, timeout=WITHIN_S,
-            check=True, env=environ | {"NO_COLOR": "1", "TERM": "xterm"},
-        )  # fmt: skip
-    finally:
-        os.close(stdout)
-    with open(terminal, "rb", buffering=0) as shown:
-        return STYLE.sub("", b"".join(read_to_end(shown)).decode()).splitlines()
-
-
-def read_to_end(terminal: io.RawIOBase) -> Iterator[bytes]:
-    """What was written to a terminal; one that nobody holds open any more ends in an I/O error."""
-    with suppress(OSError):
-        while piece := terminal.read(65_536):
-            yield piece
+def on_terminal(columns: tuple[str, ...], values: list[object], width: int) -> list[str]:
+    """Return the lines of a table with one row in a terminal of this width."""
+    with terminal(width) as lines:
+        print_table([dict(zip(columns, values, strict=True))], columns)
+    return lines
 
 
 @pytest.mark.parametrize("width", [79, 80, 120, 200])
@@ -65,12 +40,11 @@ def test_a_status_fits_a_terminal_and_no_port_is_lost(width: int) -> None:
 
 
 @pytest.mark.parametrize("width", [80, 120])
-def test_of_a_long_event_the_last_column_alone_is_cut(width: int) -> None:
-    lines = on_terminal(EVENT_COLUMNS, EVENT, width)
+def test_long_cell_is_wrapped_within_its_column(width: int) -> None:
+    header, _, first, *rest = lines = on_terminal(EVENT_COLUMNS, EVENT, width)
     assert max(map(len, lines)) <= width
-    (line,) = [line for line in lines if "faculty:10" in line]
-    assert all(str(value) in line for value in EVENT[:-1])
-    assert "tx 362546fd-a4c" in line and line.rstrip().endswith("\N{HORIZONTAL ELLIPSIS}")
+    assert all(str(value) in first for value in EVENT[:-1])
+    assert " ".join(line[header.index("what") :] for line in (first, *rest)).split() == EVENT[-1].split()
 
 
 def test_what_could_move_a_cursor_is_replaced() -> None:
@@ -95,12 +69,22 @@ def test_wide_letters_have_the_room_that_they_take() -> None:
     assert any("Biología Ñandú 生物" in line for line in lines)
 
 
-def test_of_a_column_that_is_to_be_whole_nothing_is_cut() -> None:
+def test_long_cell_in_the_first_column_loses_nothing() -> None:
     rooms = " ".join(f"B{number:02}-C01..B{number:02}-C38" for number in range(1, 11))
-    cut = "\n".join(on_terminal(("rooms", "term"), [rooms, "2026-1"], 80))
-    whole = "\n".join(on_terminal(("rooms", "term"), [rooms, "2026-1"], 80, whole=("rooms",)))
-    assert "B10-C01" not in cut and "\N{HORIZONTAL ELLIPSIS}" in cut
-    assert all(room in whole for room in rooms.split())
+    lines = on_terminal(("rooms", "term"), [rooms, "2026-1"], 80)
+    assert max(map(len, lines)) <= 80
+    assert all(room in "\n".join(lines) for room in rooms.split())
+
+
+@pytest.mark.parametrize(("text", "expected"), [
+    ("note     " + "word " * 8, ["note     word word word word", "         word word word word"]),
+    ("to retry, run: aulario release 'a b' --faculty 1", ["to retry, run:", "aulario release 'a b' --faculty 1"]),
+    ("in /" + "long/" * 8, ["in", "/" + "long/" * 8]),
+])  # fmt: skip
+def test_text_is_wrapped_under_its_label_but_not_inside_a_command_or_path(text: str, expected: list[str]) -> None:
+    with terminal(30) as lines:
+        echo(text)
+    assert lines == expected
 
 
 def test_in_a_pipe_nothing_is_cut_or_folded(capsys: pytest.CaptureFixture[str]) -> None:
@@ -115,7 +99,8 @@ def test_in_a_pipe_nothing_is_cut_or_folded(capsys: pytest.CaptureFixture[str]) 
 
 @pytest.mark.parametrize(("columns", "values"), [(STATUS_COLUMNS, STATUS), (EVENT_COLUMNS, EVENT)])
 def test_what_fits_no_line_becomes_a_line_for_each_column(columns: tuple[str, ...], values: list[object]) -> None:
-    lines = [line.split(maxsplit=1) for line in on_terminal(columns, values, 40) if line]
+    unwrapped = re.sub(r"\n +", " ", "\n".join(on_terminal(columns, values, 40)))
+    lines = [line.split(maxsplit=1) for line in unwrapped.splitlines() if line]
     assert [name for name, _ in lines] == list(columns)
     assert [cell.strip() for _, cell in lines] == ["-" if value is None else str(value).strip() for value in values]
 

@@ -1,0 +1,92 @@
+"""Measure text, and wrap it to the width of the terminal."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from contextlib import suppress
+from typing import Final
+
+import click
+
+DEFAULT_WIDTH: Final = 80
+ELLIPSIS: Final = "\N{HORIZONTAL ELLIPSIS}"
+
+_WORD: Final = re.compile(r"\s*\S+\s*")
+_WORD_OR_COMMAND: Final = re.compile(r"\s*(?:`[^`]*`\S*|aulario .*|\S+)\s*")
+_LABEL: Final = re.compile(r" *(?:\S.{0,20}?  +(?=\S))?")
+"""A line's indentation and its label, if it has one, as in `note     the text`."""
+
+
+def terminal_width(*, err: bool = False) -> int | None:
+    """Return the number of columns of stdout (with `err`, of stderr), or None if it is not a terminal."""
+    stream = sys.stderr if err else sys.stdout
+    if not stream.isatty():
+        return None
+    with suppress(KeyError, ValueError):
+        if (columns := int(os.environ["COLUMNS"])) > 0:
+            return columns
+    with suppress(OSError):
+        return os.get_terminal_size(stream.fileno()).columns or DEFAULT_WIDTH
+    return DEFAULT_WIDTH
+
+
+def width_of(text: str) -> int:
+    """Return the number of terminal columns that text occupies. East Asian characters take two, and accents none."""
+    if text.isascii():
+        return len(text)
+    from rich.cells import cell_len
+
+    return cell_len(text)
+
+
+def padded(text: str, width: int) -> str:
+    return text + " " * (width - width_of(text))
+
+
+def truncated(text: str, width: int) -> str:
+    """Shorten text to `width` columns, ending it with an ellipsis if anything was removed."""
+    if width_of(text) <= width:
+        return text
+    from rich.cells import set_cell_size
+
+    return set_cell_size(text, width - 1).rstrip() + ELLIPSIS
+
+
+def wrapped_cell(text: str, width: int) -> list[str]:
+    """Wrap text between words. A word that is wider than `width` is split."""
+    if width_of(text) <= width:
+        return [text]
+    from rich.cells import chop_cells
+
+    return [piece for line in _fill(_WORD.findall(text), width, "") for piece in chop_cells(line, width)]
+
+
+def echo(text: str, *, err: bool = False) -> None:
+    """Print text in one write. On a terminal, wrap long lines between words and indent them under their label.
+
+    Paths and `aulario` commands are never split, so that they can be pasted.
+    """
+    width = terminal_width(err=err)
+    if width is not None:
+        text = "\n".join(_wrapped_line(line, width) for line in text.split("\n"))
+    click.echo(text, err=err)
+
+
+def _wrapped_line(line: str, width: int) -> str:
+    if width_of(line) <= width:
+        return line
+    label = _LABEL.match(line)
+    assert label is not None, "the pattern matches the empty string"
+    indent = " " * width_of(label[0])
+    return "\n".join(_fill(_WORD_OR_COMMAND.findall(line), width, indent))
+
+
+def _fill(words: list[str], width: int, indent: str) -> list[str]:
+    lines = [""]
+    for word in words:
+        if lines[-1].strip() and width_of(lines[-1] + word.rstrip()) > width:
+            lines.append(indent)
+        lines[-1] += word
+    return [line.rstrip() for line in lines]

@@ -1,0 +1,85 @@
+"""Tables that take one line per row in a terminal."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+from rich.cells import cell_len
+
+from ops.terminal.listing import print_listing
+from tests.pseudo_terminal import terminal
+
+ALGEBRA = {"term": "2026-2", "course": "Algebra", "room": "A-1", "labs": None, "at": "2026-08-03 14:30:00"}
+BIOLOGY = ALGEBRA | {"course": "Biology", "at": "2026-08-03 15:00:00"}
+
+
+def listing(rows, width=100, keep=("course", "room"), optional=()):
+    with terminal(width) as lines:
+        print_listing(rows, list(rows[0]), keep=keep, optional=optional)
+    return [line for line in lines if "─" not in line]
+
+
+def test_common_values_and_dates_move_to_the_heading_and_empty_columns_are_dropped():
+    assert listing([ALGEBRA, BIOLOGY]) == [
+        "term 2026-2, at on 2026-08-03",
+        "course   room  at",
+        "Algebra  A-1   14:30:00",
+        "Biology  A-1   15:00:00",
+    ]
+
+
+def test_timestamps_of_different_days_keep_their_dates():
+    lines = listing([ALGEBRA, BIOLOGY | {"at": "2026-08-04 15:00:00"}])
+    assert lines[2:] == ["Algebra  A-1   2026-08-03 14:30:00", "Biology  A-1   2026-08-04 15:00:00"]
+
+
+def test_single_row_is_still_a_table():
+    assert listing([ALGEBRA]) == ["term 2026-2, at 2026-08-03 14:30:00", "course   room", "Algebra  A-1"]
+
+
+def test_least_important_column_is_hidden_and_reported():
+    rows = [{"course": name, "by": name * 4, "reason": name * 5} for name in ("Algebra", "Biology")]
+    header, first, _, note = listing(rows, 65, optional=("reason", "by"))
+    assert header.split() == ["course", "reason"]
+    assert first.split() == ["Algebra", "Algebra" * 5]
+    assert note.startswith("(not shown: by;")
+
+
+def test_long_cell_uses_the_padding_of_its_row():
+    rows = [{"course": "c" * 30, "room": "A-1"}, {"course": "Art", "room": "r" * 30}]
+    assert [line.split() for line in listing(rows, 40)[1:]] == [list(row.values()) for row in rows]
+
+
+def test_overlong_row_loses_optional_cells_first_and_is_reported():
+    rows = [{"course": f"Art {number}", "room": "A-1", "by": f"operator:{number}"} for number in range(20)]
+    rows.append({"course": "c" * 50, "room": "A-2", "by": "operator:ana"})
+    *_, ordinary, overlong, note = listing(rows, 60, optional=("by",))
+    assert ordinary.split() == ["Art", "19", "A-1", "operator:19"]
+    assert overlong.split() == ["c" * 50, "A-2", "op…"]
+    assert note.startswith("(1 row truncated;")
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_every_row_takes_one_line_and_no_loss_is_silent(seed):
+    chance = random.Random(seed)
+    width, names = chance.randint(60, 120), ("course", "hours", "room", "by")
+    rows = [
+        {name: "".join(chance.choices("abé生", k=1 + int(chance.expovariate(1 / 12)))) for name in names}
+        for _ in range(30)
+    ]
+    header, *lines = listing(rows, width, keep=names, optional=("by",))
+    assert max(map(cell_len, lines)) <= width
+    note = " ".join(lines[len(rows) :])
+    shown = header.split()
+    changed = [line for row, line in zip(rows, lines, strict=False) if line.split() != [row[name] for name in shown]]
+    assert all("…" in line for line in changed)
+    assert (f"{len(changed)} row" in note) == bool(changed)
+    assert ("not shown: by" in note) == ("by" not in shown)
+
+
+def test_pipe_gets_every_column_in_full(capsys):
+    print_listing([ALGEBRA | {"course": "c" * 300}], list(ALGEBRA), keep=(), optional=("at",))
+    header, _, row = capsys.readouterr().out.strip().splitlines()
+    assert header.split() == list(ALGEBRA)
+    assert row.split() == ["2026-2", "c" * 300, "A-1", "-", "2026-08-03", "14:30:00"]
