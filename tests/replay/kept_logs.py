@@ -44,8 +44,8 @@ from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import VERSIONS
-from projections.rooms.full_history.export import EventExporter
-from projections.rooms.full_history.store import RequestHistory
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.undo import inverse_of
 from tests.unit.rooms.driver import START, Driver
