@@ -6,19 +6,19 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from nodes.imports.cells import says_nothing, whole_number, word_set, words_in
+from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
 from nodes.imports.columns import (
     DAYS,
     FACULTY,
     FROM,
     HOURS,
-    PASSED,
+    IGNORED,
     SEATS,
     UNTIL,
     Column,
     cell_at,
-    held_by,
-    numbers_rows,
+    field_for_title,
+    has_row_numbers,
     shortened,
 )
 from nodes.imports.faculty_lookup import FacultyResolver
@@ -39,9 +39,13 @@ _COLLEGE_TITLES: Final = frozenset(("college", "coll", "coll code", "college cod
 _ID_TITLES: Final = frozenset(("#", "id", "no", "n", "nr", "num", "numero", "item"))
 _ROOM_WORDS: Final = word_set("room rooms classroom hall venue location aula salon sala raum salle")
 _BUILDING_WORDS: Final = word_set("building bldg edificio predio gebaude campus sede")
-_MEETING_WORDS: Final = _ROOM_WORDS | _BUILDING_WORDS | word_set(
-    "date dates fecha fechas data datum notes observaciones instructor "
-    "instructors teacher lecturer professor profesor docente dozent enseignant faculty"
+_MEETING_WORDS: Final = (
+    _ROOM_WORDS
+    | _BUILDING_WORDS
+    | word_set(
+        "date dates fecha fechas data datum notes observaciones instructor "
+        "instructors teacher lecturer professor profesor docente dozent enseignant faculty"
+    )
 )
 """Title words of columns in which the meetings of one section normally differ."""
 
@@ -52,12 +56,12 @@ def _title(column: Column) -> str:
     return " ".join(words_in(column.title)) or column.title
 
 
-def _ignored(table: DetectedTable, titles: frozenset[str]) -> list[int]:
-    return [index for index in table.places(PASSED) if _title(table.columns[index]) in titles]
+def _ignored_columns(table: DetectedTable, titles: frozenset[str]) -> list[int]:
+    return [index for index in table.column_indexes(IGNORED) if _title(table.columns[index]) in titles]
 
 
-def _filled(table: DetectedTable, index: int) -> list[str]:
-    return [cell for row in table.rows if not says_nothing(cell := cell_at(row, index))]
+def _filled_cells(table: DetectedTable, index: int) -> list[str]:
+    return [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
 
 
 def with_course_numbers(table: DetectedTable) -> DetectedTable:
@@ -65,15 +69,15 @@ def with_course_numbers(table: DetectedTable) -> DetectedTable:
 
     A title such as `#` usually numbers the rows, so it counts only if another column has subject codes (`BIOL`).
     """
-    for subject in [index for index in table.places(PROGRAM, PASSED) if _has_subject_codes(table, index)][:1]:
-        candidates = sorted(_ignored(table, _COURSE_NUMBER_TITLES), key=lambda index: index != subject + 1)
+    for subject in [index for index in table.column_indexes(PROGRAM, IGNORED) if _has_subject_codes(table, index)][:1]:
+        candidates = sorted(_ignored_columns(table, _COURSE_NUMBER_TITLES), key=lambda index: index != subject + 1)
         for number in [index for index in candidates if _has_course_numbers(table, index, subject)][:1]:
-            for index in table.places(PROGRAM):  # titles stand in only for missing course numbers
+            for index in table.column_indexes(PROGRAM):  # titles stand in only for missing course numbers
                 if _title(table.columns[index]) in SECTIONS.key_titles:
-                    table = table.with_field(index, PASSED)
+                    table = table.with_field(index, IGNORED)
             table = table.with_field(subject, PROGRAM).with_field(number, PROGRAM)
-    if table.place(CRN) is None:
-        for index in _ignored(table, _CRN_TITLES)[:1]:
+    if table.column_index(CRN) is None:
+        for index in _ignored_columns(table, _CRN_TITLES)[:1]:
             table = table.with_field(index, CRN)
     return table
 
@@ -81,20 +85,20 @@ def with_course_numbers(table: DetectedTable) -> DetectedTable:
 def _has_subject_codes(table: DetectedTable, index: int) -> bool:
     if _SUBJECT_WORDS.isdisjoint(words_in(table.columns[index].title)):
         return False
-    cells = _filled(table, index)
+    cells = _filled_cells(table, index)
     return 2 * sum(_SUBJECT_CODE.fullmatch(cell) is not None for cell in cells) > len(cells)
 
 
 def _has_course_numbers(table: DetectedTable, index: int, subject: int) -> bool:
     """Return whether a column has course numbers. Unless it directly follows the subject, it must look the part."""
-    cells = _filled(table, index)
+    cells = _filled_cells(table, index)
     if not cells or cells == [str(number) for number in range(1, len(table.rows) + 1)]:
         return False
     if index == subject + 1:
         return True
     numbers = list(map(whole_number, cells))
     is_counter = numbers[0] is not None and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
-    is_named = set(table.places(PROGRAM)) > {subject}
+    is_named = set(table.column_indexes(PROGRAM)) > {subject}
     return not is_counter and not is_named and all(map(_COURSE_NUMBER.fullmatch, cells))
 
 
@@ -109,34 +113,34 @@ def with_faculty_column(
     """
 
     def names_faculties(index: int) -> bool:
-        return any(faculties.number(cell) is not None for cell in set(_filled(table, index)))
+        return any(faculties.number(cell) is not None for cell in set(_filled_cells(table, index)))
 
-    index = table.place(FACULTY)
-    if index is not None and (names_faculties(index) or (has_default and not _filled(table, index))):
+    index = table.column_index(FACULTY)
+    if index is not None and (names_faculties(index) or (has_default and not _filled_cells(table, index))):
         return table
     if not is_explicit and not has_default:
-        colleges = sorted(_ignored(table, _COLLEGE_TITLES), key=names_faculties, reverse=True)
+        colleges = sorted(_ignored_columns(table, _COLLEGE_TITLES), key=names_faculties, reverse=True)
         has_sheets = any(faculties.number(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
         if colleges and (index is not None or not has_sheets):
-            table = table if index is None else table.with_field(index, PASSED)
+            table = table if index is None else table.with_field(index, IGNORED)
             table, index = table.with_field(colleges[0], FACULTY), colleges[0]
     if index is None or names_faculties(index):
         return table
     title = shortened(table.columns[index].title) or str(index + 1)
     if has_default and not is_explicit:
-        return table.with_field(index, PASSED).with_note(Diagnostic("teachers", (title,)))
+        return table.with_field(index, IGNORED).with_note(Diagnostic("teachers", (title,)))
     return table.with_note(Diagnostic("no_known_faculty", (title,)))
 
 
 def id_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns whose titles say that they number the records."""
-    return _ignored(table, _ID_TITLES)
+    return _ignored_columns(table, _ID_TITLES)
 
 
 def room_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that name the room in which a row's meeting was held."""
     return [
-        index for index in table.places(PASSED)
+        index for index in table.column_indexes(IGNORED)
         if (words := words_in(table.columns[index].title)) and words[-1] in _ROOM_WORDS
         and words[0] not in ("tipo", "type")
     ]  # fmt: skip
@@ -144,15 +148,19 @@ def room_columns(table: DetectedTable) -> Sequence[int]:
 
 def building_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that name a room's building or campus."""
-    return [i for i in table.places(PASSED) if not _BUILDING_WORDS.isdisjoint(words_in(table.columns[i].title))]
+    return [
+        index
+        for index in table.column_indexes(IGNORED)
+        if not _BUILDING_WORDS.isdisjoint(words_in(table.columns[index].title))
+    ]
 
 
 def descriptive_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
     ids = id_columns(table)
     return [
-        index for index in table.places(PASSED)
-        if not ((index in ids or not table.columns[index].title) and numbers_rows(table.rows, index, instead=()))
+        index for index in table.column_indexes(IGNORED)
+        if not ((index in ids or not table.columns[index].title) and has_row_numbers(table.rows, index, instead=()))
     ]  # fmt: skip
 
 
@@ -161,21 +169,23 @@ def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     return [
         index for index in descriptive_columns(table)
         if _MEETING_WORDS.isdisjoint(words_in(title := table.columns[index].title))
-        and held_by(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
+        and field_for_title(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
     ]  # fmt: skip
 
 
 def has_days_without_times(table: DetectedTable) -> str | None:
     """Return the title of a filled days column in a table that has no meeting times, or None."""
-    if table.places(HOURS, FROM, UNTIL, *WEEKDAYS):
+    if table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
         return None
-    return next((table.columns[index].title for index in table.places(DAYS) if _filled(table, index)), None)
+    return next(
+        (table.columns[index].title for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None
+    )
 
 
 def suggest_days_column(table: DetectedTable) -> DetectedTable:
     """Return the table with the first ignored column that appears to contain days mapped to the days field."""
-    for index in table.places(PASSED):
-        cells = _filled(table, index)[:_SAMPLE_CELLS]
+    for index in table.column_indexes(IGNORED):
+        cells = _filled_cells(table, index)[:_SAMPLE_CELLS]
         if cells and whole_number(cells[0]) is None and are_days(cells):
             return table.with_field(index, DAYS)
     return table

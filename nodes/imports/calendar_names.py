@@ -80,11 +80,13 @@ class LocalizedNames:
 
     def complete(self, word: str) -> set[int]:
         """Like `find`, but also accept the beginning of a name, such as `mierc`, if it fits only one day or month."""
-        if (found := self.find(word)) or len(word) < _PREFIX_MIN:
-            return found
+        if (matches := self.find(word)) or len(word) < _PREFIX_MIN:
+            return matches
         prefix = plain(word)
-        found = {number for name, numbers in self._unaccented.items() if name.startswith(prefix) for number in numbers}
-        return found if len(found) == 1 else set()
+        matches = {
+            number for name, numbers in self._unaccented.items() if name.startswith(prefix) for number in numbers
+        }
+        return matches if len(matches) == 1 else set()
 
 
 class Language(NamedTuple):

@@ -38,12 +38,12 @@ _MONTHS: Final = word_set(
 _LABEL_SEPARATORS: Final = re.compile(r"[,;|\r\n]")
 
 
-def says_nothing(text: str) -> bool:
+def is_placeholder(text: str) -> bool:
     """Return whether a cell is empty or holds a placeholder such as `N/A`."""
     return text.casefold() in _PLACEHOLDERS
 
 
-def says_no(text: str) -> bool:
+def means_no(text: str) -> bool:
     """Return whether a cell of a yes/no column means no. Empty cells and placeholders count as no."""
     return spelling(text) in _NO
 
@@ -58,7 +58,7 @@ def whole_number(text: str) -> int | None:
 
 
 @lru_cache(maxsize=4_096)
-def mark_of(text: str) -> str | None:
+def detect_conversion(text: str) -> str | None:
     """Detect text that a spreadsheet probably converted automatically.
 
     Return `date` for text like `01-feb` (typed as `1-2`), `short` for scientific notation like `2,00E+03` (typed as

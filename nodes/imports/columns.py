@@ -11,7 +11,7 @@ from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.tables import Row, Table
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
 
-PASSED: Final = "-"
+IGNORED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"
 HOURS, DAYS, FROM, UNTIL = "hours", "days", "from", "until"
 KEPT_FOR: Final = "kept_for"
@@ -22,33 +22,33 @@ class ColumnVocabulary(NamedTuple):
     """The fields of one kind of import file, and the title words that identify them.
 
     key: The field that every file must have.
-    usual: The fields that most files have.
+    usual_fields: The fields that most files have.
     words: Pairs of a field and its title words. If a title such as "Tipo de aula" matches several fields, the first one
         wins.
-    every: The title words of all fields.
-    several: The fields that may appear in more than one column.
+    all_words: The title words of all fields.
+    repeatable: The fields that may appear in more than one column.
     key_titles: Titles that denote the key field only if no other column does, best first.
     """
 
     key: str
-    usual: tuple[str, ...]
+    usual_fields: tuple[str, ...]
     words: tuple[tuple[str, frozenset[str]], ...]
-    every: frozenset[str]
-    several: tuple[str, ...] = (LABELS,)
+    all_words: frozenset[str]
+    repeatable: tuple[str, ...] = (LABELS,)
     key_titles: tuple[str, ...] = ()
 
 
-def vocabulary(
+def build_vocabulary(
     key: str,
-    usual: tuple[str, ...],
+    usual_fields: tuple[str, ...],
     *words: tuple[str, str],
-    several: tuple[str, ...] = (),
+    repeatable: tuple[str, ...] = (),
     key_titles: tuple[str, ...] = (),
 ) -> ColumnVocabulary:
     """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
     sets = tuple((field, word_set(text)) for field, text in words)
-    every = frozenset[str]().union(*(known for _, known in sets))
-    return ColumnVocabulary(key, usual, sets, every, (LABELS, *several), key_titles)
+    all_words = frozenset[str]().union(*(known for _, known in sets))
+    return ColumnVocabulary(key, usual_fields, sets, all_words, (LABELS, *repeatable), key_titles)
 
 
 SEATS_WORDS: Final = (
@@ -63,7 +63,7 @@ FACULTY_WORDS: Final = "faculty facultad faculdade fakultat escuela school facul
 _KEPT_FOR: Final = (["kept", "for"], ["reservada", "para"])
 _PROGRAM: Final = (["program"], ["programa"])
 
-ROOMS: Final = vocabulary(
+ROOMS: Final = build_vocabulary(
     ROOM,
     (ROOM, TYPE, BUILDING, SEATS),
     (SEATS, SEATS_WORDS),
@@ -71,13 +71,16 @@ ROOMS: Final = vocabulary(
     (BUILDING, "building block edificio bloque pabellon torre bloco predio pavilhao gebaude haus batiment edifici"),
     (LABELS, LABELS_WORDS),
     (
-        PASSED,
+        IGNORED,
         "floor campus area notes status piso planta nivel sede estado observaciones andar observacoes stock etage "
         "stockwerk flache bemerkung department departamento niveau surface remarques superficie",
     ),
     (FACULTY, FACULTY_WORDS),
-    (ROOM, "room classroom aula salon sala espacio ambiente raum horsaal raumnummer raumname raumbezeichnung "
-     "salle stanza espai"),
+    (
+        ROOM,
+        "room classroom aula salon sala espacio ambiente raum horsaal raumnummer raumname raumbezeichnung "
+        "salle stanza espai",
+    ),
     (ROOM, "id code name number no codigo cod clave nombre numero nome nummer bezeichnung nom codice codi"),
 )
 _EXPORT_TITLES: Final = {"id": ROOM, "kind": TYPE, "building": BUILDING, "seats": SEATS}
@@ -93,20 +96,20 @@ _CODE: Final = re.compile(r"(\D*)(\d+)")
 
 
 class Column(NamedTuple):
-    """A column's title and the field that it maps to (`holds`).
+    """A column's title and the field that it maps to.
 
     For a yes/no column such as `Projector`, `label` is the room feature that its cells turn on or off. If `label` is
     None in a column of features, the cells name the features themselves.
     """
 
     title: str
-    holds: str
+    field: str
     label: str | None = None
 
 
-def cell_at(row: Row, place: int) -> str:
+def cell_at(row: Row, index: int) -> str:
     """Return a cell's text on one line, or an empty string if the row has no such column."""
-    text = row.cells[place].strip() if place < len(row.cells) else ""
+    text = row.cells[index].strip() if index < len(row.cells) else ""
     return text if text.isprintable() else " ".join(text.split())
 
 
@@ -116,31 +119,31 @@ def shortened(text: str) -> str:
 
 
 class HeaderRow(NamedTuple):
-    place: int
+    row_index: int
     columns: Sequence[Column]
 
 
-def header_of(table: Table, words: ColumnVocabulary) -> HeaderRow | None:
+def header_of(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
     """Return the first row with at least two known titles and no numbers, or None if there is no such header."""
     for index, row in enumerate(table.rows[:HEADER_ROWS_MAX]):
         titles = [cell_at(row, column) for column in range(len(row.cells))]
-        if _EXPORT_TITLES.keys() <= set(titles) and words is ROOMS:
+        if _EXPORT_TITLES.keys() <= set(titles) and vocabulary is ROOMS:
             columns = [Column(title, _EXPORT_TITLES.get(title, _export_field(title))) for title in titles]
             return HeaderRow(index, _ignore_current_faculty(columns))
-        fields = [held_by(title, words) for title in titles]
+        fields = [field_for_title(title, vocabulary) for title in titles]
         if len(fields) - fields.count(None) >= 2 and not any(map(_NUMBER.fullmatch, titles)):
-            if words.key not in fields:
+            if vocabulary.key not in fields:
                 normalized = [" ".join(words_in(title)) for title in titles]
-                for title in [title for title in words.key_titles if title in normalized][:1]:
-                    fields[normalized.index(title)] = words.key
-            columns = [Column(title, field or PASSED) for title, field in zip(titles, fields, strict=True)]
-            return HeaderRow(index, _ignore_current_faculty(columns) if words is ROOMS else columns)
+                for title in [title for title in vocabulary.key_titles if title in normalized][:1]:
+                    fields[normalized.index(title)] = vocabulary.key
+            columns = [Column(title, field or IGNORED) for title, field in zip(titles, fields, strict=True)]
+            return HeaderRow(index, _ignore_current_faculty(columns) if vocabulary is ROOMS else columns)
     return None
 
 
 def _export_field(title: str) -> str:
-    field = held_by(title, ROOMS)
-    return field if field in (LABELS, FACULTY, KEPT_FOR) else PASSED
+    field = field_for_title(title, ROOMS)
+    return field if field in (LABELS, FACULTY, KEPT_FOR) else IGNORED
 
 
 def _ignore_current_faculty(columns: Sequence[Column]) -> Sequence[Column]:
@@ -148,47 +151,47 @@ def _ignore_current_faculty(columns: Sequence[Column]) -> Sequence[Column]:
 
     In those files it names the faculty that currently occupies the room, not one to which the room is restricted.
     """
-    is_export = any(column.holds == KEPT_FOR or words_in(column.title) in _PROGRAM for column in columns)
-    return [column._replace(holds=PASSED) if is_export and column.holds == FACULTY else column for column in columns]
+    is_export = any(column.field == KEPT_FOR or words_in(column.title) in _PROGRAM for column in columns)
+    return [column._replace(field=IGNORED) if is_export and column.field == FACULTY else column for column in columns]
 
 
-def held_by(title: str, words: ColumnVocabulary) -> str | None:
+def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
     """Return the field for a column title, or None if the title contains an unknown word."""
-    if words is ROOMS and words_in(title) in _KEPT_FOR:
+    if vocabulary is ROOMS and words_in(title) in _KEPT_FOR:
         return KEPT_FOR
     title_words = {*words_in(title)}
     significant = title_words - _STOP_WORDS or title_words
-    if not significant <= words.every:
+    if not significant <= vocabulary.all_words:
         return None
-    return next((field for field, known in words.words if significant & known), None)
+    return next((field for field, known in vocabulary.words if significant & known), None)
 
 
-def one_each(
-    columns: Sequence[Column], rows: Sequence[Row], several: Sequence[str] = (LABELS,)
+def one_column_per_field(
+    columns: Sequence[Column], rows: Sequence[Row], repeatable: Sequence[str] = (LABELS,)
 ) -> Sequence[Column]:
-    """Keep one column per field and ignore the duplicates, except for the fields in `several`.
+    """Keep one column per field and ignore the duplicates, except for the fields in `repeatable`.
 
     The first column wins, but a room column that only contains row numbers gives way to a later one.
     """
-    buildings = [index for index, column in enumerate(columns) if column.holds == BUILDING]
+    buildings = [index for index, column in enumerate(columns) if column.field == BUILDING]
     chosen: dict[str, int] = {}
     for index, column in enumerate(columns):
-        if column.holds not in chosen or (
-            column.holds == ROOM and numbers_rows(rows, chosen[ROOM], instead=(index, *buildings[:1]))
+        if column.field not in chosen or (
+            column.field == ROOM and has_row_numbers(rows, chosen[ROOM], instead=(index, *buildings[:1]))
         ):
-            chosen[column.holds] = index
+            chosen[column.field] = index
     return [
-        column if column.holds in several or chosen[column.holds] == index else column._replace(holds=PASSED)
+        column if column.field in repeatable or chosen[column.field] == index else column._replace(field=IGNORED)
         for index, column in enumerate(columns)
     ]
 
 
-def numbers_rows(rows: Sequence[Row], place: int, instead: Sequence[int]) -> bool:
+def has_row_numbers(rows: Sequence[Row], index: int, instead: Sequence[int]) -> bool:
     """Return whether a column only contains row numbers, ascending from 0 or 1 and possibly with gaps.
 
     Numbers with a common prefix, such as `R01`, count only if the columns in `instead` also identify each row.
     """
-    codes = [_CODE.fullmatch(cell_at(row, place)) for row in rows]
+    codes = [_CODE.fullmatch(cell_at(row, index)) for row in rows]
     counted = [(code[1], int(code[2])) for code in codes if code is not None]
     prefixes, numbers = {prefix for prefix, _ in counted}, [number for _, number in counted]
     if len(counted) < len(rows) or len(prefixes) != 1 or numbers[0] > 1:
@@ -200,13 +203,13 @@ def numbers_rows(rows: Sequence[Row], place: int, instead: Sequence[int]) -> boo
 
 def column_list(columns: Sequence[Column]) -> str:
     """Return the value of `--columns` that maps the columns in the same way."""
-    return ",".join(column.label or column.holds for column in columns)
+    return ",".join(column.label or column.field for column in columns)
 
 
-def named_columns(named: str, header: HeaderRow | None, words: ColumnVocabulary) -> Sequence[Column]:
+def named_columns(column_names: str, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> Sequence[Column]:
     titles = [] if header is None else [column.title for column in header.columns]
     columns = []
-    for word, title in zip_longest(map(str.strip, named.split(",")), titles, fillvalue=""):
-        field = PASSED if word in ("", PASSED) else held_by(word, words)
+    for word, title in zip_longest(map(str.strip, column_names.split(",")), titles, fillvalue=""):
+        field = IGNORED if word in ("", IGNORED) else field_for_title(word, vocabulary)
         columns.append(Column(title, LABELS, word) if field is None else Column(title, field))
     return columns

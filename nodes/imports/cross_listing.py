@@ -12,8 +12,8 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from nodes.imports.ambiguous_columns import building_columns, room_columns
-from nodes.imports.cells import says_no, says_nothing, words_in
-from nodes.imports.columns import PASSED, cell_at
+from nodes.imports.cells import is_placeholder, means_no, words_in
+from nodes.imports.columns import IGNORED, cell_at
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.sections import ImportedSection, names_room
 from nodes.imports.table_detection import DetectedTable
@@ -30,33 +30,33 @@ class SectionGroup(NamedTuple):
     """Cross-listed sections, as indexes with the one that names the request first, and their combined request."""
 
     members: Sequence[int]
-    asked: ParsedRequestRow
+    parsed: ParsedRequestRow
 
 
 def section_groups(
     table: DetectedTable, sections: Sequence[ImportedSection], catalog: Catalog | None
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections. `catalog` has the capacities of the rooms that the file names."""
-    evidence, capacities = _CrossListingClues(table, sections), _capacities(catalog)
+    clues, capacities = _CrossListingClues(table, sections), _capacities(catalog)
     by_times = defaultdict[object, list[int]](list)
-    for index, (_, _, classrooms, labs, fit) in enumerate(section.asked for section in sections):
-        by_times[classrooms, labs, (fit or ANY).times].append(index)
-    found = []
+    for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed for section in sections):
+        by_times[classrooms, labs, (requirements or ANY).times].append(index)
+    groups = []
     for indexes in by_times.values():
-        for linked in _connected(evidence.links(indexes)):
+        for linked in _connected(clues.links(indexes)):
             # Sorted by name, so that reordering the file does not change the request.
             linked.sort(key=lambda index: _name(sections[index]))
             for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
                 members = linked[start : start + FURTHER_NAMES_MAX + 1]
                 if len({_name(sections[index]) for index in members}) > 1:
-                    shared = set.intersection(*(evidence.rooms[index] for index in members))
+                    shared = set.intersection(*(clues.rooms[index] for index in members))
                     capacity = max((capacities.get(room, 0) for room in shared), default=0)
-                    found.append(SectionGroup(members, _combined([sections[index] for index in members], capacity)))
-    return sorted(found, key=lambda group: min(group.members))
+                    groups.append(SectionGroup(members, _combined([sections[index] for index in members], capacity)))
+    return sorted(groups, key=lambda group: min(group.members))
 
 
 def _name(section: ImportedSection) -> str:
-    return f"{section.asked.program} {(section.asked.fit or ANY).group}".rstrip()
+    return f"{section.parsed.program} {(section.parsed.fit or ANY).group}".rstrip()
 
 
 @lru_cache(maxsize=4_096)
@@ -76,7 +76,11 @@ class _CrossListingClues:
         self._sections = sections
         rooms = room_columns(table)
         buildings = [index for index in building_columns(table) if index not in rooms][-1:]
-        columns = [i for i in table.places(PASSED) if _TITLE.search(" ".join(words_in(table.columns[i].title)))]
+        columns = [
+            index
+            for index in table.column_indexes(IGNORED)
+            if _TITLE.search(" ".join(words_in(table.columns[index].title)))
+        ]
         self.rooms = [
             {
                 _key(" ".join(cell_at(row, index) for index in (*buildings, room)))
@@ -87,17 +91,20 @@ class _CrossListingClues:
         self._cells = [
             {
                 _key(cell) for row in section.rows for index in columns
-                if not says_no(cell := cell_at(row, index)) and not says_nothing(cell)
+                if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
             } - _MARKS
             for section in sections
         ]  # fmt: skip
 
     def links(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
         """Yield the cross-listed pairs among sections that have the same meeting times."""
-        first: dict[tuple[str, str], int] = {}
+        first_index: dict[tuple[str, str], int] = {}
         for index in indexes:
-            for shared in (*(("room", room) for room in self.rooms[index]), *(("code", c) for c in self._cells[index])):
-                yield index, first.setdefault(shared, index)
+            for shared in (
+                *(("room", room) for room in self.rooms[index]),
+                *(("code", cell) for cell in self._cells[index]),
+            ):
+                yield index, first_index.setdefault(shared, index)
         by_word = defaultdict[str, list[tuple[int, str]]](list)
         for index in indexes:
             for cell in self._cells[index]:
@@ -111,7 +118,7 @@ class _CrossListingClues:
 
         courses = defaultdict[str, list[int]](list)
         for index in indexes if by_word else ():
-            courses[self._sections[index].asked.program].append(index)
+            courses[self._sections[index].parsed.program].append(index)
         for course, members in courses.items():
             if len(members) == 1:
                 key = _key(course)
@@ -123,11 +130,11 @@ class _CrossListingClues:
 
 def _connected(links: Iterable[tuple[int, int]]) -> list[list[int]]:
     groups: dict[int, list[int]] = {}
-    for one, other in links:
-        kept, merged = groups.setdefault(one, [one]), groups.setdefault(other, [other])
-        if kept is not merged:
-            kept += merged
-            groups.update(dict.fromkeys(merged, kept))
+    for left, right in links:
+        target, other_group = groups.setdefault(left, [left]), groups.setdefault(right, [right])
+        if target is not other_group:
+            target += other_group
+            groups.update(dict.fromkeys(other_group, target))
     return [sorted(group) for index, group in groups.items() if group[0] == index]
 
 
@@ -137,12 +144,15 @@ def _combined(sections: Sequence[ImportedSection], capacity: int) -> ParsedReque
     Each section's maximum often counts the whole class, so the sum is capped at the capacity of the room that they
     shared before (0 if unknown), but never below the largest section.
     """
-    fits = [section.asked.fit or ANY for section in sections]
-    seats = max(min(sum(fit.seats for fit in fits), capacity or SEATS_MAX), *(fit.seats for fit in fits))
-    return sections[0].asked._replace(
-        fit=fits[0]._replace(
+    all_requirements = [section.parsed.fit or ANY for section in sections]
+    seats = max(
+        min(sum(requirements.seats for requirements in all_requirements), capacity or SEATS_MAX),
+        *(requirements.seats for requirements in all_requirements),
+    )
+    return sections[0].parsed._replace(
+        fit=all_requirements[0]._replace(
             seats=seats,
-            needs=tuple(dict.fromkeys(need for fit in fits for need in fit.needs)),
+            needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
             wishes=(),
             also=tuple(dict.fromkeys(map(_name, sections)))[1:],
         )

@@ -27,9 +27,9 @@ class DateParser:
 
     def __init__(self, cells: Iterable[str]) -> None:
         texts = {fold(split_time(cell)[0]) for cell in set(cells)}
-        written = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
-        self._is_day_first = any(int(match[1]) > 12 for match in written)
-        self._is_month_first = any(int(match[2]) > 12 for match in written)
+        numeric_dates = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
+        self._is_day_first = any(int(match[1]) > 12 for match in numeric_dates)
+        self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
         self._months = _months({word for text in texts if not _NUMERIC.fullmatch(text) and (word := _month_word(text))})
         self._cache: dict[str, date] = {}
 
@@ -78,6 +78,6 @@ def _months(words: set[str]) -> Mapping[str, set[int]]:
     readings = [
         {word: months for word in words if (months := language.months.find(word))} for language in all_languages()
     ]
-    most = max(map(len, readings))
-    best = [reading for reading in readings if len(reading) == most]
+    best_count = max(map(len, readings))
+    best = [reading for reading in readings if len(reading) == best_count]
     return {word: {month for reading in best for month in reading.get(word, ())} for word in words}

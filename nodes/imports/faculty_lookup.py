@@ -47,8 +47,8 @@ class FacultyResolver:
         for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], labels_in(text)):
             if all(self.number(part) is not None for part in parts):
                 break
-        found = {number for part in parts if (number := self.number(part)) is not None}
-        return sorted(found), [part for part in parts if self.number(part) is None]
+        faculty_ids = {number for part in parts if (number := self.number(part)) is not None}
+        return sorted(faculty_ids), [part for part in parts if self.number(part) is None]
 
     def split_unknown(
         self, unknown: Mapping[str, int], confirmed: Collection[str] = ()
@@ -58,7 +58,7 @@ class FacultyResolver:
         `unknown` counts the rows of each name. A typo resembles an existing faculty or a more frequent new one, and is
         not in `confirmed`. Numbers, cells without letters and invalid names are in neither result.
         """
-        certain = set(map(_normalize, confirmed))
+        confirmed_keys = set(map(_normalize, confirmed))
         existing = {_normalize(name): name for name in self.names.values()}
         new: dict[str, str] = {}
         typos: dict[str, str] = {}
@@ -66,21 +66,21 @@ class FacultyResolver:
             name, key = " ".join(composed(text).split()), _normalize(text)
             if key in existing or key in new or not is_name(name) or not any(map(str.isalpha, name)):
                 continue
-            others = {} if key in certain or len(new) > _TYPO_CHECKS_MAX else existing | new
-            meant = max(others, key=lambda other: _similarity(key, other), default=None)
-            if meant is not None and _similarity(key, meant) >= _TYPO_SIMILARITY:
-                typos[name] = others[meant]
+            known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing | new
+            closest = max(known_names, key=lambda other: _similarity(key, other), default=None)
+            if closest is not None and _similarity(key, closest) >= _TYPO_SIMILARITY:
+                typos[name] = known_names[closest]
             else:
                 new[key] = name
         return sorted(new.values(), key=spelling), typos
 
 
-def _similarity(one: str, other: str) -> float:
+def _similarity(name: str, other: str) -> float:
     """Return how alike two normalized names are, from 0 to 1. Shared words such as *College of* do not count."""
-    words, other_words = one.split(), other.split()
+    words, other_words = name.split(), other.split()
     rest = "".join(word for word in words if word not in other_words)
     other_rest = "".join(word for word in other_words if word not in words)
-    if max(len(one), len(other)) < _TYPO_CHARS_MIN or re.findall(r"\d+", one) != re.findall(r"\d+", other):
+    if max(len(name), len(other)) < _TYPO_CHARS_MIN or re.findall(r"\d+", name) != re.findall(r"\d+", other):
         return 0.0
     return SequenceMatcher(None, rest, other_rest).ratio()
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, shortened
 from nodes.imports.files.tables import read_source
-from nodes.imports.table_detection import first_full, select_tables
+from nodes.imports.table_detection import first_full_row, select_tables
 
 COLUMNS_MAX: Final = 200
 _EXAMPLES: Final = 3
@@ -33,15 +33,15 @@ class FileOutline(NamedTuple):
 def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Sequence[str]) -> FileOutline:
     """Return the outline of a file, using the first vocabulary that finds a header. Raise `InvalidImportFile`."""
     source = read_source(data)
-    for words in vocabularies:
-        tables, _ = select_tables(source, words, sheets)
-        if (header := header_of(tables[0], words)) is not None:
+    for vocabulary in vocabularies:
+        tables, _ = select_tables(source, vocabulary, sheets)
+        if (header := header_of(tables[0], vocabulary)) is not None:
             break
-    start = first_full(tables[0].rows) if header is None else header.place
+    start = first_full_row(tables[0].rows) if header is None else header.row_index
     titles, *rows = tables[0].rows[start : start + _SAMPLE_ROWS]
     columns = []
     for index in range(min(max(len(row.cells) for row in (titles, *rows)), COLUMNS_MAX)):
         cells = dict.fromkeys(shortened(cell) for row in rows if (cell := cell_at(row, index)))
         columns.append(ColumnSample(shortened(cell_at(titles, index)), list(islice(cells, _EXAMPLES))))
-    names, selected = ([table.sheet for table in some if table.sheet is not None] for some in (source.tables, tables))
+    names, selected = ([table.sheet for table in group if table.sheet is not None] for group in (source.tables, tables))
     return FileOutline(names, selected, columns)

@@ -17,8 +17,8 @@ from typing import Final
 
 from es.name_validation import plain
 from nodes.imports.calendar_names import fold, split_words
-from nodes.imports.cells import mark_of, says_no, says_nothing, whole_number, word_set, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, UNTIL, Column, cell_at, held_by
+from nodes.imports.cells import detect_conversion, is_placeholder, means_no, whole_number, word_set, words_in
+from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
 from nodes.imports.date_parser import DateParser, split_time
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
@@ -39,9 +39,9 @@ from nodes.imports.time_parser import (
     EARLIEST,
     LONGEST,
     MeetingTimeParser,
-    are_week,
+    are_weekday_initials,
     is_time,
-    most_say_when,
+    mostly_times,
     starts_with_time,
 )
 from nodes.imports.weekdays import SUNDAY, TimeParseError, weekdays_of_titles
@@ -78,14 +78,14 @@ _DAYS_A_WEEK: Final = 7
 class _RowDates:
     """The dates of a table's rows, from date columns and from start and end columns such as `2026-09-07 10:00`."""
 
-    def __init__(self, listing: DetectedTable) -> None:
-        self._dates = listing.places(DATES)
-        self._times = listing.places(FROM, UNTIL)
-        self._parser = DateParser(cell for row in listing.rows for cell in self.cells(row))
+    def __init__(self, table: DetectedTable) -> None:
+        self._dates = table.column_indexes(DATES)
+        self._times = table.column_indexes(FROM, UNTIL)
+        self._parser = DateParser(cell for row in table.rows for cell in self.cells(row))
 
     def cells(self, row: Row) -> Sequence[str]:
-        timed = [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
-        return [cell for index in self._dates if not says_nothing(cell := cell_at(row, index))] + timed
+        cells_with_time = [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
+        return [cell for index in self._dates if not is_placeholder(cell := cell_at(row, index))] + cells_with_time
 
     def dates(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
@@ -99,52 +99,52 @@ class RowTimesParser:
     otherwise request its room for every week.
     """
 
-    def __init__(self, listing: DetectedTable, first_day: date | None = None) -> None:
-        columns = listing.columns
-        self._days = listing.places(DAYS)
-        self._times: Sequence[tuple[int, ...]] = [(index,) for index in listing.places(HOURS)]
+    def __init__(self, table: DetectedTable, first_day: date | None = None) -> None:
+        columns = table.columns
+        self._days = table.column_indexes(DAYS)
+        self._times: Sequence[tuple[int, ...]] = [(index,) for index in table.column_indexes(HOURS)]
         if not self._times:
-            self._times = list(zip(listing.places(FROM), listing.places(UNTIL), strict=False))
-        self._weekdays = _weekday_names({index: columns[index] for index in listing.places(*WEEKDAYS)})
+            self._times = list(zip(table.column_indexes(FROM), table.column_indexes(UNTIL), strict=False))
+        self._weekdays = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
         self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
-        self._names = [column.title or column.holds for column in columns]
-        self._dates = _RowDates(listing)
+        self._names = [column.title or column.field for column in columns]
+        self._dates = _RowDates(table)
         self._has_first_day = first_day is not None
-        self._has_date_column = any(held_by(name, SECTIONS) == DATES for name in self._names)
-        self._texts = {tuple(row.cells): self._joined(row, self._weekdays) for row in listing.rows}
+        self._has_date_column = any(field_for_title(name, SECTIONS) == DATES for name in self._names)
+        self._texts = {tuple(row.cells): self._meeting_text(row, self._weekdays) for row in table.rows}
         texts = dict.fromkeys(self._texts.values())
-        self._reader = MeetingTimeParser(texts, self._names)
+        self._time_parser = MeetingTimeParser(texts, self._names)
         self._cache: dict[tuple[str, tuple[int, ...]], Hours | TimeParseError] = {}
         self.has_hours = any(map(_DIGIT.search, texts))
 
     def typed(self, row: Row) -> str:
         """Return the original text of a row's meeting times, or an empty string if it has none."""
-        text = self._joined(row, self._titles)
+        text = self._meeting_text(row, self._titles)
         return text if _DIGIT.search(text) else ""
 
-    def spoiled(self, row: Row) -> Sequence[Diagnostic]:
+    def damaged_cells(self, row: Row) -> Sequence[Diagnostic]:
         """Return errors for time cells that a spreadsheet turned into dates or that hold unevaluated formulas."""
-        found = []
+        errors = []
         for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
-            mark = row.marks.get(index) or mark_of(cell_at(row, index))
+            mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
             if mark in ("date", "formula") and not split_time(cell_at(row, index))[1]:
-                found.append(Diagnostic(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
-        return found
+                errors.append(Diagnostic(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
+        return errors
 
     def hours(self, row: Row) -> Hours:
         """Return a row's meeting times, or raise `TimeParseError`."""
-        text = self._texts.get(tuple(row.cells)) or self._joined(row, self._weekdays)
+        text = self._texts.get(tuple(row.cells)) or self._meeting_text(row, self._weekdays)
         days = self._weekday_of_date(row) if starts_with_time(text) else ()
-        found = self._cache.get((text, days))
-        if found is None:
+        result = self._cache.get((text, days))
+        if result is None:
             try:
-                found = self._reader.read(text, days)
-            except TimeParseError as unclear:
-                found = unclear
-            self._cache[text, days] = found
-        if isinstance(found, TimeParseError):
-            raise found.with_traceback(None)
-        return found
+                result = self._time_parser.read(text, days)
+            except TimeParseError as error:
+                result = error
+            self._cache[text, days] = result
+        if isinstance(result, TimeParseError):
+            raise result.with_traceback(None)
+        return result
 
     def dates(self, row: Row) -> Sequence[date]:
         """Return a row's distinct dates, or raise `TimeParseError`. Dates are ignored without the term's first day."""
@@ -175,18 +175,18 @@ class RowTimesParser:
             raise TimeParseError("dates_without_day")
         return tuple(day.weekday() for day in dates)
 
-    def _joined(self, row: Row, weekdays: Mapping[int, str]) -> str:
+    def _meeting_text(self, row: Row, weekdays: Mapping[int, str]) -> str:
         days = [cell_at(row, index) for index in self._days]
         times = ["-".join(filter(None, (_time_in(row, index) for index in indexes))) for indexes in self._times]
-        marked = []
+        marked_days = []
         for index, day in weekdays.items():
             cell = cell_at(row, index)
-            if _DIGIT.search(cell) and not says_no(cell):
+            if _DIGIT.search(cell) and not means_no(cell):
                 times.append(f"{day} {cell}")
-            elif not says_no(cell):
-                marked.append(day)
-        if marked:
-            days.append(" ".join(marked))
+            elif not means_no(cell):
+                marked_days.append(day)
+        if marked_days:
+            days.append(" ".join(marked_days))
         return ", ".join(text for pair in zip_longest(days, times, fillvalue="") if (text := " ".join(pair).strip()))
 
 
@@ -201,97 +201,97 @@ def _weekday_names(columns: Mapping[int, Column]) -> Mapping[int, str]:
 
     Titles that were only matched one by one are kept, so that the parser reports them if they are ambiguous together.
     """
-    if all(held_by(column.title, SECTIONS) == column.holds for column in columns.values()):
+    if all(field_for_title(column.title, SECTIONS) == column.field for column in columns.values()):
         return {
-            index: next(word for word in words_in(column.title) if held_by(word, SECTIONS) == column.holds)
+            index: next(word for word in words_in(column.title) if field_for_title(word, SECTIONS) == column.field)
             for index, column in columns.items()
         }
-    return {index: column.holds for index, column in columns.items()}
+    return {index: column.field for index, column in columns.items()}
 
 
-def with_checked_columns(listing: DetectedTable, *, has_first_day: bool = False) -> DetectedTable:
+def with_checked_columns(table: DetectedTable, *, has_first_day: bool = False) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells.
 
     Date columns are ignored unless the term's first day is known.
     """
-    listing = listing._replace(columns=_map_weekday_letters(listing.columns))
-    listing = _map_exam_columns(listing._replace(columns=_map_weekday_names(listing)))
-    if (index := listing.place(DATES)) is not None and not has_first_day:
-        listing = listing._replace(notes=[*listing.notes, Diagnostic("dates", (listing.columns[index].title,))])
-    group, shift = listing.place(GROUP), listing.place(SHIFT)
-    if group is None or (shift is not None and _shift_names_sections(listing, shift, group)):
+    table = table._replace(columns=_map_weekday_letters(table.columns))
+    table = _map_exam_columns(table._replace(columns=_map_weekday_names(table)))
+    if (index := table.column_index(DATES)) is not None and not has_first_day:
+        table = table._replace(notes=[*table.notes, Diagnostic("dates", (table.columns[index].title,))])
+    group, shift = table.column_index(GROUP), table.column_index(SHIFT)
+    if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
         group = shift
 
-    programs = listing.places(PROGRAM)
-    is_numbered = any(_DIGIT.match(cell_at(row, index)) for row in listing.rows for index in programs[:1])
+    programs = table.column_indexes(PROGRAM)
+    is_numbered = any(_DIGIT.match(cell_at(row, index)) for row in table.rows for index in programs[:1])
 
-    notes = [*listing.notes]
+    notes = [*table.notes]
 
     def resolve(index: int, column: Column) -> str:
-        if column.holds in (GROUP, SHIFT):
-            return GROUP if index == group else PASSED
-        cells = [cell for row in listing.rows if not says_nothing(cell := cell_at(row, index))]
-        if column.holds == DEPARTMENT:
-            return PROGRAM if is_numbered else PASSED
-        if column.holds == HOURS:
-            return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else PASSED
-        if column.holds in (FROM, UNTIL):
-            return column.holds if any(is_time(split_time(cell)[1] or cell) for cell in cells) else PASSED
-        if column.holds == WEEKS and all(map(_WEEK_COUNT.fullmatch, cells)):
+        if column.field in (GROUP, SHIFT):
+            return GROUP if index == group else IGNORED
+        cells = [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
+        if column.field == DEPARTMENT:
+            return PROGRAM if is_numbered else IGNORED
+        if column.field == HOURS:
+            return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
+        if column.field in (FROM, UNTIL):
+            return column.field if any(is_time(split_time(cell)[1] or cell) for cell in cells) else IGNORED
+        if column.field == WEEKS and all(map(_WEEK_COUNT.fullmatch, cells)):
             if cells:
                 notes.append(Diagnostic("week_counts", (column.title,)))
-            return PASSED
-        if column.holds == DATES and not has_first_day:
-            return PASSED
-        if column.holds == CLASSROOMS:
-            return CLASSROOMS if all(map(_is_count, cells)) else PASSED
-        return column.holds
+            return IGNORED
+        if column.field == DATES and not has_first_day:
+            return IGNORED
+        if column.field == CLASSROOMS:
+            return CLASSROOMS if all(map(_is_count, cells)) else IGNORED
+        return column.field
 
-    columns = [column._replace(holds=resolve(index, column)) for index, column in enumerate(listing.columns)]
-    return listing._replace(columns=columns, notes=notes)
+    columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
+    return table._replace(columns=columns, notes=notes)
 
 
-def _map_weekday_names(listing: DetectedTable) -> Sequence[Column]:
+def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:
     """Map columns with titles such as `ma;di;wo;do;vr` to weekdays, in the language that knows the most of them."""
     titles = {
         index: fold(column.title)
-        for index, column in enumerate(listing.columns)
-        if column.holds in (PASSED, *WEEKDAYS) and split_words(column.title)
+        for index, column in enumerate(table.columns)
+        if column.field in (IGNORED, *WEEKDAYS) and split_words(column.title)
     }
-    if len(titles) < 3 or not (listing.places(*WEEKDAYS) or _may_have_weekday_columns(listing, titles)):
-        return listing.columns
+    if len(titles) < 3 or not (table.column_indexes(*WEEKDAYS) or _may_have_weekday_columns(table, titles)):
+        return table.columns
     days = weekdays_of_titles(list(titles.values()))
     return [
-        column._replace(holds=WEEKDAYS[days[titles[index]]]) if titles.get(index) in days else column
-        for index, column in enumerate(listing.columns)
+        column._replace(field=WEEKDAYS[days[titles[index]]]) if titles.get(index) in days else column
+        for index, column in enumerate(table.columns)
     ]
 
 
-def _may_have_weekday_columns(listing: DetectedTable, indexes: Iterable[int]) -> bool:
+def _may_have_weekday_columns(table: DetectedTable, indexes: Iterable[int]) -> bool:
     """Return whether no column names the days, although one of the given columns contains times."""
-    return not listing.places(DAYS) and any(most_say_when(_sample(listing, index)) for index in indexes)
+    return not table.column_indexes(DAYS) and any(mostly_times(_sample(table, index)) for index in indexes)
 
 
-def _sample(listing: DetectedTable, index: int) -> Sequence[str]:
-    filled = (cell for row in listing.rows if not says_nothing(cell := cell_at(row, index)))
+def _sample(table: DetectedTable, index: int) -> Sequence[str]:
+    filled = (cell for row in table.rows if not is_placeholder(cell := cell_at(row, index)))
     return list(islice(filled, _SAMPLE_CELLS))
 
 
-def _map_exam_columns(listing: DetectedTable) -> DetectedTable:
+def _map_exam_columns(table: DetectedTable) -> DetectedTable:
     """Use columns such as `Exam Date`, unless the table lists weekly classes and merely mentions their exams."""
-    exams, exam_words = listing, word_set(EXAM_WORDS)
-    for index in listing.places(PASSED):
-        words = words_in(listing.columns[index].title)
+    exams, exam_words = table, word_set(EXAM_WORDS)
+    for index in table.column_indexes(IGNORED):
+        words = words_in(table.columns[index].title)
         if not exam_words.isdisjoint(words):
-            field = held_by(" ".join(word for word in words if word not in (*exam_words, "final")), SECTIONS)
-            if field in (HOURS, FROM, UNTIL) and listing.places(HOURS, FROM, UNTIL):
-                return listing
-            if field in (DATES, DAYS, HOURS, FROM, UNTIL) and listing.place(field) is None:
+            field = field_for_title(" ".join(word for word in words if word not in (*exam_words, "final")), SECTIONS)
+            if field in (HOURS, FROM, UNTIL) and table.column_indexes(HOURS, FROM, UNTIL):
+                return table
+            if field in (DATES, DAYS, HOURS, FROM, UNTIL) and table.column_index(field) is None:
                 exams = exams.with_field(index, field)
-    if exams is listing:
-        return listing
-    classes, dates = RowTimesParser(listing), _RowDates(exams)
-    for row in listing.rows:
+    if exams is table:
+        return table
+    classes, dates = RowTimesParser(table), _RowDates(exams)
+    for row in table.rows:
         try:
             days = {start // SLOTS_A_DAY for start, _ in meetings(classes.hours(row))}
         except TimeParseError:
@@ -299,25 +299,25 @@ def _map_exam_columns(listing: DetectedTable) -> DetectedTable:
         with suppress(TimeParseError):
             if days <= {day.weekday() for day in dates.dates(row)}:
                 continue
-        return listing
+        return table
     return exams
 
 
 def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
     """Map columns with single-letter titles such as `L;M;X;J;V` to weekdays."""
     indexes = [index for index, column in enumerate(columns) if len(column.title) == 1 and column.title.isalpha()]
-    if not are_week("".join(columns[index].title for index in indexes)):
+    if not are_weekday_initials("".join(columns[index].title for index in indexes)):
         return columns
     days = dict(zip(indexes, WEEKDAYS, strict=False))
-    return [column._replace(holds=days.get(index, column.holds)) for index, column in enumerate(columns)]
+    return [column._replace(field=days.get(index, column.field)) for index, column in enumerate(columns)]
 
 
-def _shift_names_sections(listing: DetectedTable, shift: int, group: int) -> bool:
+def _shift_names_sections(table: DetectedTable, shift: int, group: int) -> bool:
     """Return whether the `Turno` (shift) column holds section names rather than times of day.
 
     This is the case in Portuguese files, where `Turma` is a cohort of students.
     """
-    shifts, groups = ({cell_at(row, index) for row in listing.rows} for index in (shift, group))
+    shifts, groups = ({cell_at(row, index) for row in table.rows} for index in (shift, group))
     return len(shifts) > len(groups) and any(map(_DIGIT.search, shifts))
 
 
@@ -330,24 +330,24 @@ def _is_count(cell: str) -> bool:
     return number is not None and number <= _ROOM_COUNT_MAX
 
 
-def passed_times(listing: DetectedTable) -> tuple[str, str, Sequence[str]] | None:
+def find_ignored_time_column(table: DetectedTable) -> tuple[str, str, Sequence[str]] | None:
     """Find an ignored column that appears to contain meeting times.
 
     Return its title, a sample cell and suggested fields for all columns, or None if there is no such column.
     """
-    fields, found = [], None
-    for index, column in enumerate(listing.columns):
-        guess = held_by(column.title, SECTIONS) or HOURS
-        if column.holds == PASSED and guess in (HOURS, FROM, UNTIL, DAYS, *WEEKDAYS):
-            cells = _sample(listing, index)
-            if most_say_when(cells):
-                found = found or (column.title or str(index + 1), cells[0])
+    fields, first_match = [], None
+    for index, column in enumerate(table.columns):
+        guess = field_for_title(column.title, SECTIONS) or HOURS
+        if column.field == IGNORED and guess in (HOURS, FROM, UNTIL, DAYS, *WEEKDAYS):
+            cells = _sample(table, index)
+            if mostly_times(cells):
+                first_match = first_match or (column.title or str(index + 1), cells[0])
                 if guess == HOURS and is_time(cells[0]):
                     guess = UNTIL if FROM in fields else FROM
             elif guess == HOURS:
-                guess = PASSED
-        fields.append(guess if column.holds == PASSED else column.holds)
-    return None if found is None else (*found, fields)
+                guess = IGNORED
+        fields.append(guess if column.field == IGNORED else column.field)
+    return None if first_match is None else (*first_match, fields)
 
 
 class RowWeeksParser:
@@ -358,17 +358,17 @@ class RowWeeksParser:
     ordinary weekly meetings, which leave their room free during breaks.
     """
 
-    def __init__(self, listing: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
-        self._columns, self._calendar = listing.places(WEEKS), calendar
+    def __init__(self, table: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
+        self._columns, self._calendar = table.column_indexes(WEEKS), calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
-        self._dates = _RowDates(listing) if first_day else None
+        self._dates = _RowDates(table) if first_day else None
         self._start = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
 
     def weeks(self, row: Row) -> Weeks:
         """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
         weeks: Weeks = 0
         for index in self._columns:
-            if not says_nothing(cell := cell_at(row, index)):
+            if not is_placeholder(cell := cell_at(row, index)):
                 weeks |= _weeks_in(cell)
         if dates := self._dates.dates(row) if self._dates else {}:
             first, last = min(dates), max(dates)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from nodes.imports.ambiguous_columns import id_columns
 from nodes.imports.cells import whole_number, words_in
-from nodes.imports.columns import FACULTY, FROM, HOURS, PASSED, SEATS, cell_at
+from nodes.imports.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, LABS, PROGRAM, WEEKDAYS
@@ -19,14 +19,20 @@ def with_records(table: DetectedTable) -> DetectedTable:
     notes = Diagnostics(table.notes)
     if hidden := [row for row in table.rows if row.is_hidden]:
         notes.add("hidden", rows=hidden)
-    times, names = table.places(HOURS, FROM, *WEEKDAYS), table.places(PROGRAM)
-    rows = list(join_merged_rows(
-        [row for row in table.rows if not row.is_hidden],
-        used=[index for index, column in enumerate(table.columns) if column.holds != PASSED],
-        names=names,
-        identifying=[*id_columns(table), *table.places(CODE, CRN), *(table.places(SEATS) if times else ())],
-    ))  # fmt: skip
-    amounts = times or table.places(CLASSROOMS, LABS)
+    times, names = table.column_indexes(HOURS, FROM, *WEEKDAYS), table.column_indexes(PROGRAM)
+    rows = list(
+        join_merged_rows(
+            [row for row in table.rows if not row.is_hidden],
+            used=[index for index, column in enumerate(table.columns) if column.field != IGNORED],
+            names=names,
+            identifying=[
+                *id_columns(table),
+                *table.column_indexes(CODE, CRN),
+                *(table.column_indexes(SEATS) if times else ()),
+            ],
+        )
+    )
+    amounts = times or table.column_indexes(CLASSROOMS, LABS)
     for row in rows:
         if row.continued:
             notes.extend([Diagnostic("continued", (), row.continued, row.sheet)])
@@ -41,13 +47,13 @@ def without_totals(table: DetectedTable) -> DetectedTable:
     for row in table.rows:
         if rows and rows[-1].sheet != row.sheet:
             group_start = len(rows)
-        labels = [cell_at(row, index) for index in table.places(FACULTY, CODE, PROGRAM)]
+        labels = [cell_at(row, index) for index in table.column_indexes(FACULTY, CODE, PROGRAM)]
         subject = next((words for words in map(total_subject, labels) if words is not None), None)
         if subject is None and not any(map(is_total, labels)):
             rows.append(row)
         elif any(map(is_total, labels)) or any(
-            _adds_up(table, row, subject, above)
-            for above in (rows[group_start:], [other for other in rows if other.sheet == row.sheet])
+            _adds_up(table, row, subject, rows_above)
+            for rows_above in (rows[group_start:], [other for other in rows if other.sheet == row.sheet])
         ):
             notes.add("total", rows=[row])
             group_start = len(rows)
@@ -56,16 +62,18 @@ def without_totals(table: DetectedTable) -> DetectedTable:
     return table._replace(rows=rows, notes=notes.all())
 
 
-def _adds_up(table: DetectedTable, row: Row, subject: str | None, above: Sequence[Row]) -> bool:
+def _adds_up(table: DetectedTable, row: Row, subject: str | None, rows_above: Sequence[Row]) -> bool:
     """Return whether a row's numbers are the sums of the rows above it.
 
     A single row may have the same numbers by chance, so the `subject` of the total must then name it.
     """
-    if len(above) < 2 and subject not in {" ".join(words_in(cell)) for other in above for cell in other.cells}:
+    if len(rows_above) < 2 and subject not in {
+        " ".join(words_in(cell)) for other in rows_above for cell in other.cells
+    }:
         return False
     sums = [
-        total == sum(whole_number(cell_at(other, index)) or 0 for other in above)
-        for index in table.places(CLASSROOMS, LABS, SEATS)
+        total == sum(whole_number(cell_at(other, index)) or 0 for other in rows_above)
+        for index in table.column_indexes(CLASSROOMS, LABS, SEATS)
         if (total := whole_number(cell_at(row, index)))
     ]
     return bool(sums) and all(sums)

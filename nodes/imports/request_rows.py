@@ -18,14 +18,14 @@ from nodes.imports.columns import (
     FACULTY_WORDS,
     FROM,
     HOURS,
+    IGNORED,
     LABELS_WORDS,
-    PASSED,
     SEATS,
     SEATS_WORDS,
     UNTIL,
+    build_vocabulary,
     cell_at,
-    held_by,
-    vocabulary,
+    field_for_title,
 )
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostics
@@ -70,10 +70,10 @@ _PROGRAM: Final = (
 )
 _COURSE_TITLES: Final = ("course title", "title", "long title", "short title", "course id", "titulo", "titel", "titre")
 
-WISHES: Final = vocabulary(
+REQUEST_COLUMNS: Final = build_vocabulary(
     PROGRAM,
     (PROGRAM, FACULTY, CLASSROOMS, LABS, SEATS),
-    (PASSED, "id section seccion secao grupo group turma date fecha notes observaciones"),
+    (IGNORED, "id section seccion secao grupo group turma date fecha notes observaciones"),
     (FACULTY, FACULTY_WORDS),
     (SEATS, _SEATS),
     (LABS, _LABS),
@@ -82,13 +82,13 @@ WISHES: Final = vocabulary(
     (PREFERENCES, _PREFERENCES),
     (CODE, _CODE),
     (PROGRAM, _PROGRAM),
-    (PASSED, "number numero no cantidad quantidade"),
+    (IGNORED, "number numero no cantidad quantidade"),
     key_titles=_COURSE_TITLES,
 )
-SECTIONS: Final = vocabulary(
+SECTIONS: Final = build_vocabulary(
     PROGRAM,
     (PROGRAM, GROUP, SEATS, DAYS, FROM, UNTIL, HOURS),
-    (PASSED, f"id notes observaciones {EXAM_WORDS}"),
+    (IGNORED, f"id notes observaciones {EXAM_WORDS}"),
     (DATES, "dates date fechas fecha datas data datum"),
     *zip(WEEKDAYS, NAMES, strict=True),
     (FACULTY, FACULTY_WORDS),
@@ -97,7 +97,7 @@ SECTIONS: Final = vocabulary(
     (DAYS, "days day dias dia weekday tag tage wochentag jour jours giorno giorni dies"),
     (HOURS, "hours hour horario horarios hora horas time times schedule when cuando zeit zeiten uhrzeit heure heures "
      "horaire horaires orario orari ora ore horari hores"),
-    (PASSED, "room classroom aula salon sala raum salle"),
+    (IGNORED, "room classroom aula salon sala raum salle"),
     (SEATS, f"{_SEATS} enrolled enrollment enrolment enroll enrl"),
     (GROUP, "group section sections sec sect grupo seccion secao turma paralelo comision gruppe groupe gruppo grup"),
     (SHIFT, "turno"),
@@ -110,16 +110,16 @@ SECTIONS: Final = vocabulary(
      "veranstaltung lehrveranstaltung modul"),
     (DEPARTMENT, "department dept departamento departement dipartimento"),
     (WEEKS, "weeks week semanas semana wochen woche semaines semaine settimane settimana setmanes setmana"),
-    (PASSED, "numero no cantidad quantidade class clase meeting 1 2 3 4 5 6"),
-    several=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
+    (IGNORED, "numero no cantidad quantidade class clase meeting 1 2 3 4 5 6"),
+    repeatable=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
     key_titles=_COURSE_TITLES,
 )  # fmt: skip
 """The vocabulary of section files. A `room` column is ignored: it holds an earlier term's room, not a count."""
 
 
-def names_codes(title: str) -> bool:
+def is_code_title(title: str) -> bool:
     """Return whether a column title denotes course codes, which are prepended to the course names."""
-    return held_by(title, WISHES) == CODE
+    return field_for_title(title, REQUEST_COLUMNS) == CODE
 
 
 class ParsedRequestRow(NamedTuple):
@@ -135,31 +135,31 @@ class ParsedRequestRow(NamedTuple):
 class RequestRowParser:
     """Parse request rows one at a time. `notes` collects the diagnostics for skipped rows."""
 
-    def __init__(self, listing: DetectedTable, faculties: Mapping[int, str], faculty_id: int | None) -> None:
-        self._listing = listing
+    def __init__(self, table: DetectedTable, faculties: Mapping[int, str], faculty_id: int | None) -> None:
+        self._table = table
         self._faculties = FacultyResolver(faculties)
         self._names = ", ".join(faculties.values())
         self._faculty_id = faculty_id
-        titles = [column.title for column in listing.columns]
-        self._programs = sorted(listing.places(PROGRAM), key=lambda index: not names_codes(titles[index]))
-        self.notes = Diagnostics(listing.notes)
+        titles = [column.title for column in table.columns]
+        self._programs = sorted(table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index]))
+        self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
     def program(self, row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
-        parts = [self._listing.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
+        parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
         return reduce(_join_name, map(composed, parts))
 
-    def asked(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
+    def parse(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
         """Parse a row into a request.
 
         Return None if the row is skipped, or if it is invalid (recorded in `problems`).
         """
-        if self._listing.is_blank(row, CODE, PROGRAM):
+        if self._table.is_blank(row, CODE, PROGRAM):
             self.notes.add("no_program", rows=[row])
             return None
-        if converted := self._listing.spoiled(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
-            problems.extend(converted)
+        if cell_errors := self._table.damaged_cells(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
+            problems.extend(cell_errors)
             return None
         program = self.program(row)
         if not any(map(str.isalnum, program)):  # a separator such as `-----`
@@ -168,9 +168,9 @@ class RequestRowParser:
         if fault := name_fault(program):
             problems.add("bad_name", PROGRAM, fault, rows=[row])
         faculty_id = self._faculty(row, problems)
-        labs = self._listing.number(row, LABS, ROOMS_PER_REQUEST_MAX, problems)
-        classrooms = self._listing.number(row, CLASSROOMS, ROOMS_PER_REQUEST_MAX, problems)
-        seats = self._listing.number(row, SEATS, SEATS_MAX, problems)
+        labs = self._table.number(row, LABS, ROOMS_PER_REQUEST_MAX, problems)
+        classrooms = self._table.number(row, CLASSROOMS, ROOMS_PER_REQUEST_MAX, problems)
+        seats = self._table.number(row, SEATS, SEATS_MAX, problems)
         if classrooms is None:
             classrooms = 0 if labs else 1
         if fault or faculty_id is None or -1 in (classrooms, labs, seats):
@@ -178,25 +178,27 @@ class RequestRowParser:
         if not classrooms and not labs:
             self.notes.add("no_rooms", rows=[row])
             return None
-        if seats is None and self._listing.place(SEATS) is not None:
+        if seats is None and self._table.column_index(SEATS) is not None:
             self.notes.add("no_enrollment", rows=[row])
-        needs = [*labels_in(composed(self._listing.cell(row, NEEDS))), *self._listing.labels(row)]
-        preferences = labels_in(composed(self._listing.cell(row, PREFERENCES)))
-        fit = Requirements(seats or 0, tuple(needs), tuple(preferences))
-        return ParsedRequestRow(faculty_id, program, classrooms, labs or 0, None if fit == ANY else fit)
+        needs = [*labels_in(composed(self._table.cell(row, NEEDS))), *self._table.labels(row)]
+        preferences = labels_in(composed(self._table.cell(row, PREFERENCES)))
+        requirements = Requirements(seats or 0, tuple(needs), tuple(preferences))
+        return ParsedRequestRow(
+            faculty_id, program, classrooms, labs or 0, None if requirements == ANY else requirements
+        )
 
     def _faculty(self, row: Row, problems: Diagnostics) -> int | None:
         """Return the id of a row's faculty. If it is unknown, add an error and return None."""
-        text = self._listing.cell(row, FACULTY)
-        if self._faculty_id is None and self._listing.place(FACULTY) is None:
+        text = self._table.cell(row, FACULTY)
+        if self._faculty_id is None and self._table.column_index(FACULTY) is None:
             text = row.sheet or ""
         if not text and self._faculty_id is not None:
             return self._faculty_id
-        found = self._faculties.number(text)
-        if found is None:
+        faculty_id = self._faculties.number(text)
+        if faculty_id is None:
             self.unknown_faculties[text] += 1
             problems.add("bad_faculty", repr(text), self._names, rows=[row])
-        return found
+        return faculty_id
 
 
 def _join_name(before: str, part: str) -> str:

@@ -18,18 +18,18 @@ from nodes.imports.ambiguous_columns import (
     with_course_numbers,
     with_faculty_column,
 )
-from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, UNTIL, Column, column_list, held_by, shortened
-from nodes.imports.cross_listing import section_groups
+from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, UNTIL, Column, column_list, field_for_title, shortened
+from nodes.imports.cross_listing import SectionGroup, section_groups
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
-from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, passed_times
+from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, find_ignored_time_column
 from nodes.imports.request_row_selection import with_records, without_totals
 from nodes.imports.request_rows import DATES, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
-from nodes.imports.request_rows import WISHES as WISHES
-from nodes.imports.result_columns import TITLES, preferring, split_result_columns
-from nodes.imports.sections import SkippedRow, find_section_table, read_sections
-from nodes.imports.table_detection import DetectedTable, find_listing
+from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
+from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from nodes.imports.sections import ImportedSection, SkippedRow, find_section_table, read_sections
+from nodes.imports.table_detection import DetectedTable, find_table
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -64,11 +64,11 @@ class RequestImport:
     id to the original text of the meeting times, and `source_rows` to all rows that the request was built from.
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `unknown_faculties` counts how often each unknown faculty is named.
-    `combined` are the cross-listed sections that are one request in `wishes`; `combinable` are still separate.
+    `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
     """
 
     columns: Sequence[Column]
-    wishes: Sequence[ImportedRequest]
+    requests: Sequence[ImportedRequest]
     notes: Sequence[Diagnostic]
     problems: Sequence[Diagnostic]
     left_out: Sequence[SkippedRow] = ()
@@ -88,18 +88,18 @@ class RequestImport:
     def with_combined(self, groups: Sequence[CrossListing]) -> RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""
         group_of = {member.transaction_id: group.request for group in groups for member in group.members}
-        wishes = dict.fromkeys(group_of.get(wish.transaction_id, wish) for wish in self.wishes)
+        requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
         typed, rows = dict(self.typed), dict(self.source_rows)
         for members, request in groups:
             typed[request.transaction_id] = typed[members[0].transaction_id]
-            rows[request.transaction_id] = sorted(row for one in members for row in rows.pop(one.transaction_id))
+            rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
         return replace(
-            self, wishes=list(wishes), typed=typed, source_rows=rows, combined=[*self.combined, *groups],
+            self, requests=list(requests), typed=typed, source_rows=rows, combined=[*self.combined, *groups],
             combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
         )  # fmt: skip
 
 
-def read_wishes(
+def read_requests(
     data: bytes | DecodedFile,
     term: str,
     faculties: Mapping[int, str],
@@ -129,67 +129,131 @@ def read_wishes(
             raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(calendar.first))))
         first_day = calendar.first
     source, previous_rooms = split_result_columns(read_source(data) if isinstance(data, bytes) else data)
-    listing, has_hours = _find_table(source, columns, sheets, first_day)
-    listing = with_faculty_column(
-        listing, FacultyResolver(faculties), has_default=faculty_id is not None, is_explicit=columns is not None
+    table, has_hours = _find_request_table(source, columns, sheets, first_day)
+    table = _with_faculties(table, faculties, has_default=faculty_id is not None, is_explicit=columns is not None)
+    if not has_hours and columns is None:
+        _refuse_ignored_times(table)
+    table = with_records(with_counted_rooms(table))
+    if not has_hours:
+        table = without_totals(table)
+
+    row_parser = RequestRowParser(table, faculties, faculty_id)
+    problems = Diagnostics()
+    sections: Sequence[ImportedSection] = ()
+    left_out: Sequence[SkippedRow] = ()
+    if has_hours:
+        sections, left_out = _parse_sections(table, row_parser, first_day, calendar, apart=apart)
+        if any(previous_rooms.values()):
+            row_parser.notes.add("previous_rooms", TITLES[0])
+        records = [_Record(section.rows, section.parsed, section.typed) for section in sections]
+    else:
+        records = [_Record([row], parsed, "") for row in table.rows if (parsed := row_parser.parse(row, problems))]
+    if not records and not left_out and not problems.all():
+        raise InvalidImportFile(Diagnostic("nothing", ("request",)))
+    _note_repeated(records, row_parser.notes)
+
+    ids = TransactionIds(term)
+    requests, typed, source_rows = [], {}, {}
+    for record in records:
+        transaction_id = ids.id_of(record.parsed)
+        positions = sorted(position for row in record.rows for position in table.source_rows(row))
+        request = ImportedRequest(record.rows[0].line, transaction_id, *record.parsed)
+        requests.append(with_preferred_rooms(request, positions, previous_rooms))
+        source_rows[transaction_id] = positions
+        if has_hours:
+            typed[transaction_id] = record.typed
+    result = RequestImport(
+        columns=table.columns,
+        requests=requests,
+        notes=row_parser.notes.all(),
+        problems=problems.all(),
+        left_out=left_out,
+        typed=typed,
+        source_rows=source_rows,
+        sheets=table.sheets,
+        similar_sheets=table.similar_sheets,
+        unknown_faculties=row_parser.unknown_faculties,
     )
-    if faculty_id is None and listing.place(FACULTY) is None and all(row.sheet is None for row in listing.rows):
-        invalid = InvalidImportFile(Diagnostic("no_faculty"), column_list(listing.columns))
-        invalid.similar_sheets = listing.similar_sheets
-        raise invalid
-    if not has_hours and columns is None and (ignored := passed_times(listing)):
-        # Refuse to ignore a column of times: each row would then get its rooms for the whole week.
+    groups = section_groups(table, sections, catalog) if has_hours and cross_listing else []
+    return _with_cross_listings(result, groups, ids, cross_listed)
+
+
+class _Record(NamedTuple):
+    """The rows that make one request, and the original text of its meeting times."""
+
+    rows: Sequence[Row]
+    parsed: ParsedRequestRow
+    typed: str
+
+
+def _with_faculties(
+    table: DetectedTable, faculties: Mapping[int, str], *, has_default: bool, is_explicit: bool
+) -> DetectedTable:
+    """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
+    table = with_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
+    if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
+        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.columns))
+        error.similar_sheets = table.similar_sheets
+        raise error
+    return table
+
+
+def _refuse_ignored_times(table: DetectedTable) -> None:
+    """Raise `InvalidImportFile` if an ignored column has times, because each row would get rooms for the whole week."""
+    if ignored := find_ignored_time_column(table):
         title, cell, fields = ignored
         raise InvalidImportFile(Diagnostic("passed_times", (title, cell)), ",".join(fields))
-    listing = with_records(with_counted_rooms(listing))
-    if not has_hours:
-        listing = without_totals(listing)
-    reader, problems = RequestRowParser(listing, faculties, faculty_id), Diagnostics()
-    left_out: Sequence[SkippedRow] = ()
-    parsed: list[tuple[Sequence[Row], ParsedRequestRow, str]]
-    if has_hours:
-        timetable, weeks = RowTimesParser(listing, first_day), RowWeeksParser(listing, first_day, calendar)
-        reader.notes.extend(timetable.unusual_times(listing.rows))
-        sections, left_out = read_sections(listing, timetable, weeks, reader, apart=apart)
-        parsed = [(section.rows, section.asked, section.typed) for section in sections]
-        if not sections:
-            _require_days(listing, left_out)
-        if any(previous_rooms.values()):
-            reader.notes.add("previous_rooms", TITLES[0])
-    else:
-        parsed = [([row], asked, "") for row in listing.rows if (asked := reader.asked(row, problems))]
-    if not parsed and not left_out and not problems.all():
-        raise InvalidImportFile(Diagnostic("nothing", ("request",)))
-    ids, seen = TransactionIds(term), set[ParsedRequestRow]()
-    wishes, typed, source_rows = [], {}, {}
-    for rows, asked, times in parsed:
-        if asked in seen:
-            reader.notes.add("repeated", rows=rows[:1])
-        seen.add(asked)
-        transaction_id = ids.id_of(asked)
-        source_rows[transaction_id] = own = sorted(position for row in rows for position in listing.source_rows(row))
-        wishes.append(preferring(ImportedRequest(rows[0].line, transaction_id, *asked), own, previous_rooms))
-        if has_hours:
-            typed[transaction_id] = times
-    found = RequestImport(
-        listing.columns, wishes, reader.notes.all(), problems.all(), left_out, typed, source_rows, listing.sheets,
-        listing.similar_sheets, reader.unknown_faculties,
-    )  # fmt: skip
-    groups = [
-        _cross_listing([wishes[index] for index in own], ids.id_of(one), one)
-        for own, one in (section_groups(listing, sections, catalog) if has_hours and cross_listing else ())
-    ]  # fmt: skip
-    known = [group for group in groups if names_of(group.request.program, group.request.fit) & cross_listed]
-    return replace(found, combinable=groups).with_combined(known)
 
 
-def _cross_listing(members: Sequence[ImportedRequest], transaction_id: str, asked: ParsedRequestRow) -> CrossListing:
+def _parse_sections(
+    table: DetectedTable,
+    row_parser: RequestRowParser,
+    first_day: date | None,
+    calendar: TermCalendar | None,
+    *,
+    apart: bool,
+) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
+    """Return the sections of a table with meeting times, and its excluded rows."""
+    times_parser = RowTimesParser(table, first_day)
+    weeks_parser = RowWeeksParser(table, first_day, calendar)
+    row_parser.notes.extend(times_parser.unusual_times(table.rows))
+    sections, left_out = read_sections(table, times_parser, weeks_parser, row_parser, apart=apart)
+    if not sections:
+        _require_days(table, left_out)
+    return sections, left_out
+
+
+def _note_repeated(records: Sequence[_Record], notes: Diagnostics) -> None:
+    seen = set[ParsedRequestRow]()
+    for record in records:
+        if record.parsed in seen:
+            notes.add("repeated", rows=record.rows[:1])
+        seen.add(record.parsed)
+
+
+def _with_cross_listings(
+    result: RequestImport, groups: Sequence[SectionGroup], ids: TransactionIds, already_combined: frozenset[str]
+) -> RequestImport:
+    """Offer to combine each group, and combine those whose sections already share a request in the term."""
+    combinable, combined = [], []
+    for group in groups:
+        members = [result.requests[index] for index in group.members]
+        cross_listing = _cross_listing(members, ids.id_of(group.parsed), group.parsed)
+        combinable.append(cross_listing)
+        if names_of(cross_listing.request.program, cross_listing.request.fit) & already_combined:
+            combined.append(cross_listing)
+    return replace(result, combinable=combinable).with_combined(combined)
+
+
+def _cross_listing(
+    members: Sequence[ImportedRequest], transaction_id: str, parsed_row: ParsedRequestRow
+) -> CrossListing:
     preferences = dict.fromkeys(label for member in members for label in (member.fit or ANY).wishes)
-    asked = asked._replace(fit=(asked.fit or ANY)._replace(wishes=tuple(preferences)))
-    return CrossListing(members, ImportedRequest(min(member.line for member in members), transaction_id, *asked))
+    parsed_row = parsed_row._replace(fit=(parsed_row.fit or ANY)._replace(wishes=tuple(preferences)))
+    return CrossListing(members, ImportedRequest(min(member.line for member in members), transaction_id, *parsed_row))
 
 
-def _find_table(
+def _find_request_table(
     source: DecodedFile, columns: str | None, sheets: Sequence[str], first_day: date | None
 ) -> tuple[DetectedTable, bool]:
     """Return a file's table of requests, and whether its rows have meeting times."""
@@ -197,26 +261,26 @@ def _find_table(
     if sections is not None and RowTimesParser(sections, first_day).has_hours:
         return (with_course_numbers(sections) if columns is None else sections), True
     try:
-        listing = find_listing(source, WISHES, columns, sheets)
+        table = find_table(source, REQUEST_COLUMNS, columns, sheets)
     except InvalidImportFile:
-        if sections is None or not sections.places(HOURS, DAYS, FROM, UNTIL, DATES):
+        if sections is None or not sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES):
             raise
         # The header was recognized, so blame the cells.
         error = Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",))
         raise InvalidImportFile(error, column_list(sections.columns)) from None
     if sections is not None and columns is None and (title := has_days_without_times(sections)):
-        listing = listing.with_note(Diagnostic("no_times", (title,)))
-    return listing, False
+        table = table.with_note(Diagnostic("no_times", (title,)))
+    return table, False
 
 
-def _require_days(listing: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
+def _require_days(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
     """Raise `InvalidImportFile` if every row was excluded because the table has times but no days."""
-    has_dates = any(held_by(column.title, SECTIONS) == DATES for column in listing.columns)
-    if has_dates or listing.places(DAYS, *WEEKDAYS):
+    has_dates = any(field_for_title(column.title, SECTIONS) == DATES for column in table.columns)
+    if has_dates or table.column_indexes(DAYS, *WEEKDAYS):
         return
     if left_out and all(_ONLY_TIMES.fullmatch(row.typed) for row in left_out):
         example = shortened(left_out[0].typed)
-        raise InvalidImportFile(Diagnostic("no_days", (example,)), column_list(suggest_days_column(listing).columns))
+        raise InvalidImportFile(Diagnostic("no_days", (example,)), column_list(suggest_days_column(table).columns))
 
 
 class TransactionIds:
@@ -226,10 +290,12 @@ class TransactionIds:
         self._term = term
         self._occurrences: Counter[str] = Counter()
 
-    def id_of(self, asked: ParsedRequestRow) -> str:
-        fit: tuple[object, ...] | None = asked.fit
-        if asked.fit is not None and not asked.fit.hours:
-            fit = asked.fit[:3]  # keep the ids from older versions, which did not read meeting times or sections
-        content = json.dumps([self._term, *asked[:-1], fit], ensure_ascii=False)
+    def id_of(self, parsed_row: ParsedRequestRow) -> str:
+        requirements: tuple[object, ...] | None = parsed_row.fit
+        if parsed_row.fit is not None and not parsed_row.fit.hours:
+            requirements = parsed_row.fit[
+                :3
+            ]  # keep the ids from older versions, which did not read meeting times or sections
+        content = json.dumps([self._term, *parsed_row[:-1], requirements], ensure_ascii=False)
         self._occurrences[content] += 1
         return str(uuid5(_ID_NAMESPACE, f"{self._occurrences[content]} {content}"))

@@ -33,7 +33,7 @@ def with_result_columns(
     data: bytes,
     source: DecodedFile,
     values: Mapping[SourceRow, tuple[str, str]],
-    words: ColumnVocabulary,
+    vocabulary: ColumnVocabulary,
     columns: str | None,
     sheets: Sequence[str],
 ) -> FileCopy:
@@ -42,14 +42,16 @@ def with_result_columns(
     `source` is the decoded file. The last three arguments are those with which its table was found.
     """
     original, _ = split_result_columns(source)
-    chosen, _ = select_tables(original, words, sheets)
-    if chosen[0].sheet is None:
-        index = original.tables.index(chosen[0])
-        cells = _cells(source.tables[index], values, words, columns)
+    selected, _ = select_tables(original, vocabulary, sheets)
+    if selected[0].sheet is None:
+        index = original.tables.index(selected[0])
+        cells = _cells(source.tables[index], values, vocabulary, columns)
         edited, is_same_encoding = edit_csv(data, SEPARATORS[index], cells)
         return FileCopy(edited, None if is_same_encoding else "utf-8")
-    names = {table.sheet for table in chosen}
-    edits = {one.sheet or "": _cells(one, values, words, columns) for one in source.tables if one.sheet in names}
+    names = {table.sheet for table in selected}
+    edits = {
+        table.sheet or "": _cells(table, values, vocabulary, columns) for table in source.tables if table.sheet in names
+    }
     if is_xlsx(data):
         return FileCopy(edit_xlsx(data, edits))
     converted, new_names = values_as_xlsx(source.tables)
@@ -58,14 +60,14 @@ def with_result_columns(
 
 
 def _cells(
-    table: Table, values: Mapping[SourceRow, tuple[str, str]], words: ColumnVocabulary, columns: str | None
+    table: Table, values: Mapping[SourceRow, tuple[str, str]], vocabulary: ColumnVocabulary, columns: str | None
 ) -> SheetCells:
     """Return the cells of the two columns in every row from the header on, so that no earlier text remains."""
     header, existing = _find_titles(table)
-    if header is None and (known := header_of(table, words)) is not None:
-        header = known.place
+    if header is None and (known_header := header_of(table, vocabulary)) is not None:
+        header = known_header.row_index
     elif header is None and columns is not None:
-        header = title_row(table.rows, named_columns(columns, None, words), words)
+        header = title_row(table.rows, named_columns(columns, None, vocabulary), vocabulary)
     width = max(len(row.cells) for row in table.rows)
     unused = iter((width, width + 1))
     indexes = [existing[title] if title in existing else next(unused) for title in TITLES]
@@ -82,8 +84,8 @@ def _find_titles(table: Table) -> tuple[int | None, Mapping[str, int]]:
     titles = {title.casefold(): title for title in TITLES}
     for number, row in enumerate(table.rows[:HEADER_ROWS_MAX]):
         keys = (cell.strip().casefold() for cell in row.cells)
-        if found := {titles[key]: index for index, key in enumerate(keys) if key in titles}:
-            return number, found
+        if columns := {titles[key]: index for index, key in enumerate(keys) if key in titles}:
+            return number, columns
     return None, {}
 
 
@@ -113,7 +115,7 @@ def _without(row: Row, indexes: Iterable[int]) -> Row:
     return row._replace(cells=cells, displayed=displayed)
 
 
-def preferring(
+def with_preferred_rooms(
     request: ImportedRequest, rows: Iterable[SourceRow], rooms: Mapping[SourceRow, Sequence[str]]
 ) -> ImportedRequest:
     """Add the rooms listed in a section's rows to its preferences.
@@ -121,7 +123,7 @@ def preferring(
     The transaction id stays the same, so that importing a copy in the same term requests nothing. Requests without
     meeting times are returned unchanged: they would be refused if a preferred room no longer existed.
     """
-    listed = [room for row in rows for room in rooms.get(row, ())]
-    if not listed or request.fit is None or not request.fit.hours:
+    listed_rooms = [room for row in rows for room in rooms.get(row, ())]
+    if not listed_rooms or request.fit is None or not request.fit.hours:
         return request
-    return request._replace(fit=request.fit._replace(wishes=tuple(dict.fromkeys((*request.fit.wishes, *listed)))))
+    return request._replace(fit=request.fit._replace(wishes=tuple(dict.fromkeys((*request.fit.wishes, *listed_rooms)))))

@@ -52,7 +52,7 @@ def kind_of(type_name: str) -> str:
     return CLASSROOM
 
 
-def meant_by(type_name: str) -> str | None:
+def closest_known_word(type_name: str) -> str | None:
     """Return the known word that a room type probably misspells.
 
     Return None if the type already has a word for a lab or an excluded room, or if no known word is similar.
@@ -62,8 +62,8 @@ def meant_by(type_name: str) -> str | None:
             return None
         if word in _GENERIC_TYPES:
             continue
-        if near := get_close_matches(word, _LONG_WORDS, n=1, cutoff=_SIMILARITY_MIN):
-            return near[0]
+        if matches := get_close_matches(word, _LONG_WORDS, n=1, cutoff=_SIMILARITY_MIN):
+            return matches[0]
     return None
 
 

@@ -9,14 +9,14 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, composed, is_name
-from nodes.imports.cells import labels_in, says_nothing
+from nodes.imports.cells import is_placeholder, labels_in
 from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, shortened
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import Row, read_source
-from nodes.imports.room_types import LEFT_OUT, is_plain_kind, kind_of, meant_by
+from nodes.imports.room_types import LEFT_OUT, closest_known_word, is_plain_kind, kind_of
 from nodes.imports.row_cleanup import is_total
-from nodes.imports.table_detection import DetectedTable, find_listing
+from nodes.imports.table_detection import DetectedTable, find_table
 from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.domain.name_matching import spelling
@@ -70,58 +70,66 @@ def read_rooms(
     """
     source = read_source(data, verbatim=verbatim)
     try:
-        listing = find_listing(source, ROOMS, columns, sheets)
-    except InvalidImportFile as invalid:
-        invalid.guessed_at = source.guessed_at
+        table = find_table(source, ROOMS, columns, sheets)
+    except InvalidImportFile as error:
+        error.first_non_utf8_line = source.first_non_utf8_line
         raise
     kinds = {spelling(name): kind for name, kind in (kinds or {}).items()}
-    reader = _RoomRowParser(listing, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
-    entries = [entry for row in listing.rows if (entry := reader.parse(row)) is not None]
-    reader.note_unknown_faculties()
-    rooms = _with_joined_rooms(_distinct_rooms(entries, reader), reader.notes)
+    parser = _RoomRowParser(table, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
+    entries = [entry for row in table.rows if (entry := parser.parse(row)) is not None]
+    parser.note_unknown_faculties()
+    rooms = _with_joined_rooms(_distinct_rooms(entries, parser), parser.notes)
     catalog = None
-    if not reader.problems.all():
+    if not parser.problems.all():
         if not rooms:
             raise InvalidImportFile(Diagnostic("nothing", ("room",)))
         try:
             catalog = Catalog.listed(rooms)
-        except CatalogInvalid as invalid:
-            for problem in invalid.problems:
-                reader.problems.add("catalog", problem)
-    notes, problems = reader.notes.all(), reader.problems.all()
-    return RoomImport(listing.columns, rooms, notes, problems, catalog, listing.sheets, listing.similar_sheets)
+        except CatalogInvalid as error:
+            for problem in error.problems:
+                parser.problems.add("catalog", problem)
+    notes, problems = parser.notes.all(), parser.problems.all()
+    return RoomImport(
+        columns=table.columns,
+        rooms=rooms,
+        notes=notes,
+        problems=problems,
+        catalog=catalog,
+        sheets=table.sheets,
+        similar_sheets=table.similar_sheets,
+    )
 
 
 class _RoomRowParser:
     """Parse room rows one at a time and collect notes and errors."""
 
     def __init__(
-        self, listing: DetectedTable, kinds: Mapping[str, str], faculties: FacultyResolver, *, verbatim: bool
+        self, table: DetectedTable, kinds: Mapping[str, str], faculties: FacultyResolver, *, verbatim: bool
     ) -> None:
-        self._listing = listing
+        self._table = table
         self._verbatim = verbatim
         self._kinds = kinds
         self._faculties = faculties
-        self._unknown: dict[str, list[Row]] = {}
+        self._unknown_faculties: dict[str, list[Row]] = {}
         self._buildings: dict[str, str] = {}
-        self.notes, self.problems = Diagnostics(listing.notes), Diagnostics()
-        sheet_fields = {_field_from_sheet(row.sheet) for row in listing.rows if row.sheet is not None}
-        if listing.place(TYPE) is None and TYPE not in sheet_fields:
+        self.notes, self.problems = Diagnostics(table.notes), Diagnostics()
+        sheet_fields = {_field_from_sheet(row.sheet) for row in table.rows if row.sheet is not None}
+        if table.column_index(TYPE) is None and TYPE not in sheet_fields:
             self.notes.add("no_types")
-        if listing.place(BUILDING) is None:
+        if table.column_index(BUILDING) is None:
             self.notes.add(*["sheet_buildings"] if BUILDING in sheet_fields else ["no_buildings", NO_BUILDING])
 
     def parse(self, row: Row) -> _RoomRow | None:
         """Return the room in a row, or None if the row is skipped or has an error."""
         name, type_name, building = (self._text(row, field) for field in (ROOM, TYPE, BUILDING))
-        type_name = "" if says_nothing(type_name) else type_name
-        converted = self._listing.spoiled(row, ROOM, TYPE, BUILDING, SEATS)
+        type_name = "" if is_placeholder(type_name) else type_name
+        cell_errors = self._table.damaged_cells(row, ROOM, TYPE, BUILDING, SEATS)
         if self._verbatim:
-            converted = [error for error in converted if error.code != "error"]
+            cell_errors = [error for error in cell_errors if error.code != "error"]
         if self._is_total(name, type_name, building):
             self.notes.add("total", rows=[row])
             return None
-        if self._listing.is_blank(row, ROOM):
+        if self._table.is_blank(row, ROOM):
             self.notes.add("no_name", rows=[row])
             return None
         if row.is_hidden:  # a filter that was left on must not remove rooms from a catalog
@@ -130,10 +138,10 @@ class _RoomRowParser:
         if kind == LEFT_OUT:
             return None
         building = self._buildings.setdefault(spelling(building), building)
-        if not building and self._listing.place(BUILDING) is None:
+        if not building and self._table.column_index(BUILDING) is None:
             building = NO_BUILDING
-        if converted:
-            self.problems.extend(converted)
+        if cell_errors:
+            self.problems.extend(cell_errors)
             return None
         seats = self._seats(row)
         if not building:
@@ -157,15 +165,15 @@ class _RoomRowParser:
 
         The sheet name may replace a missing type or building column.
         """
-        if self._listing.place(field) is None and row.sheet is not None and _field_from_sheet(row.sheet) == field:
+        if self._table.column_index(field) is None and row.sheet is not None and _field_from_sheet(row.sheet) == field:
             return composed(row.sheet)
-        return " ".join(composed(self._listing.cell(row, field)).split())
+        return " ".join(composed(self._table.cell(row, field)).split())
 
     def _kind(self, type_name: str, row: Row) -> str:
         if type_name in KINDS:
             return type_name
         kind = self._kinds.get(spelling(type_name))
-        if kind is None and (corrected := meant_by(type_name)):
+        if kind is None and (corrected := closest_known_word(type_name)):
             self.notes.add("near_type", repr(shortened(type_name)), corrected, rows=[row])
             kind = kind_of(corrected)
         kind = kind or kind_of(type_name)
@@ -177,7 +185,7 @@ class _RoomRowParser:
 
     def _seats(self, row: Row) -> int | None:
         """Return the room's capacity, 0 if it is unknown, or None if the cell is invalid."""
-        seats = self._listing.number(row, SEATS, SEATS_MAX, self.problems)
+        seats = self._table.number(row, SEATS, SEATS_MAX, self.problems)
         if seats is None:
             self.notes.add("no_seats", rows=[row])
             return 0
@@ -188,22 +196,24 @@ class _RoomRowParser:
 
         Other owners, such as departments, are ignored: they send no requests, so the room could never be allocated.
         """
-        text = composed(self._listing.cell(row, KEPT_FOR) or self._listing.cell(row, FACULTY))
+        text = composed(self._table.cell(row, KEPT_FOR) or self._table.cell(row, FACULTY))
         names = self._faculties.names
-        if not names or says_nothing(text):
+        if not names or is_placeholder(text):
             return ()
         numbers, unknown = self._faculties.numbers(text)
         if numbers:
             self.notes.add("kept", ", ".join(names[number] for number in numbers), rows=[row])
         else:
-            self._unknown.setdefault(", ".join(unknown), []).append(row)
+            self._unknown_faculties.setdefault(", ".join(unknown), []).append(row)
         return tuple(OwningFaculty(number, names[number]) for number in numbers)
 
     def note_unknown_faculties(self) -> None:
         """Add one import note that lists all room owners that are not known faculties, rather than one note each."""
-        if self._unknown:
-            unknown, known = (shortened(", ".join(names)) for names in (self._unknown, self._faculties.names.values()))
-            rows = sorted(chain(*self._unknown.values()), key=attrgetter("line"))
+        if self._unknown_faculties:
+            unknown, known = (
+                shortened(", ".join(names)) for names in (self._unknown_faculties, self._faculties.names.values())
+            )
+            rows = sorted(chain(*self._unknown_faculties.values()), key=attrgetter("line"))
             self.notes.add("kept_for_none", unknown, known, rows=rows)
 
     def _labels(self, row: Row, type_name: str) -> Iterable[str]:
@@ -211,14 +221,14 @@ class _RoomRowParser:
         candidates = []
         if len(type_name) <= TYPE_LABEL_CHARS_MAX:
             candidates += [label for label in labels_in(type_name) if not is_plain_kind(label)]
-        candidates += self._listing.labels(row)
+        candidates += self._table.labels(row)
         labels: dict[str, str] = {}
         for label in candidates:
             labels.setdefault(spelling(label), label)
-        kept = [label for label in labels.values() if is_name(label)][:LABELS_MAX]
-        if dropped := [shortened(label) for label in labels.values() if label not in kept]:
+        valid_labels = [label for label in labels.values() if is_name(label)][:LABELS_MAX]
+        if dropped := [shortened(label) for label in labels.values() if label not in valid_labels]:
             self.notes.add("labels", str(LABELS_MAX), str(TEXT_CHARS_MAX), ", ".join(dropped), rows=[row])
-        return kept
+        return valid_labels
 
 
 def _field_from_sheet(sheet: str) -> str:
@@ -226,7 +236,7 @@ def _field_from_sheet(sheet: str) -> str:
     return TYPE if is_plain_kind(sheet) else BUILDING
 
 
-def _distinct_rooms(entries: Sequence[_RoomRow], reader: _RoomRowParser) -> Sequence[Room]:
+def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequence[Room]:
     """Merge duplicate rooms, combining the faculties to which their rows restrict them.
 
     If any room name occurs in several buildings, all names are prefixed with their building.
@@ -234,23 +244,23 @@ def _distinct_rooms(entries: Sequence[_RoomRow], reader: _RoomRowParser) -> Sequ
     buildings: dict[str, set[str]] = {}
     for _, room in entries:
         buildings.setdefault(room.id, set()).add(room.building)
-    shared = next((name for name, sites in buildings.items() if len(sites) > 1), None)
-    if shared is not None:
-        reader.notes.add("numbers", repr(shared))
+    shared_name = next((name for name, sites in buildings.items() if len(sites) > 1), None)
+    if shared_name is not None:
+        parser.notes.add("numbers", repr(shared_name))
         entries = [_RoomRow(row, _prefix_building(room)) for row, room in entries]
-    found: dict[str, dict[Room, list[Row]]] = {}
+    variants: dict[str, dict[Room, list[Row]]] = {}
     owners: dict[str, set[OwningFaculty]] = {}
     for row, room in entries:
         owners.setdefault(room.id, set()).update(room.kept_for)
-        found.setdefault(room.id, {}).setdefault(room._replace(kept_for=()), []).append(row)
-    for name, rooms in found.items():
+        variants.setdefault(room.id, {}).setdefault(room._replace(kept_for=()), []).append(row)
+    for name, rooms in variants.items():
         if len(rooms) > 1:
             rows = sorted(chain(*rooms.values()), key=attrgetter("line"))
-            reader.problems.add("contradiction", repr(name), rows=rows)
+            parser.problems.add("contradiction", repr(name), rows=rows)
         for rows in rooms.values():
             if repeated := rows[1:]:
-                reader.notes.add("equal", rows=repeated)
-    return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in found.items()]
+                parser.notes.add("equal", rows=repeated)
+    return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in variants.items()]
 
 
 def _prefix_building(room: Room) -> Room:
@@ -260,7 +270,7 @@ def _prefix_building(room: Room) -> Room:
 def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:
     """Mark each room named like `A12+A13` as a combination of those rooms, provided that they are also listed."""
     kept_for = {room.id: room.kept_for for room in rooms}
-    found = []
+    result = []
     for room in rooms:
         parts = tuple(map(str.strip, room.id.split("+")))
         if len(parts) > 1 and kept_for.keys() >= set(parts):
@@ -268,5 +278,5 @@ def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Ro
             if room.kept_for not in ((), owners):
                 notes.add("kept_in_parts")
             room = room._replace(parts=parts, kept_for=owners)
-        found.append(room)
-    return found
+        result.append(room)
+    return result

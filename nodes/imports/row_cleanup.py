@@ -29,7 +29,7 @@ _TOTAL_MODIFIERS: Final = word_set("grand gran general geral generale complessiv
 def with_normalized_numbers(rows: Sequence[Row], columns: Sequence[Column]) -> Sequence[Row]:
     """Return the rows with names as a spreadsheet displays them, and with plain integers as seat counts."""
     for index, column in enumerate(columns):
-        if column.holds == SEATS:
+        if column.field == SEATS:
             rows = _strip_thousands_separators(rows, index)
     return [_as_displayed(row, columns) if row.displayed else row for row in rows]
 
@@ -37,15 +37,21 @@ def with_normalized_numbers(rows: Sequence[Row], columns: Sequence[Column]) -> S
 def strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
     """Strip `.0` from integer columns: some programs write `101.0` if any cell of the column is empty."""
     width = max((len(row.cells) for row in rows), default=0)
-    floats = {
+    float_columns = {
         index for index in range(width)
         if all(_ZERO_DECIMAL.fullmatch(cell) for row in rows if (cell := cell_at(row, index)))
         and any(cell_at(row, index) for row in rows)
     }  # fmt: skip
-    return [
-        row._replace(cells=[cell.strip()[:-2] if index in floats else cell for index, cell in enumerate(row.cells)])
-        for row in rows
-    ] if floats else rows  # fmt: skip
+    return (
+        [
+            row._replace(
+                cells=[cell.strip()[:-2] if index in float_columns else cell for index, cell in enumerate(row.cells)]
+            )
+            for row in rows
+        ]
+        if float_columns
+        else rows
+    )
 
 
 def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row]:
@@ -96,12 +102,12 @@ def join_merged_rows(
     current: Row | None = None
     for row in rows:
         if current is not None and row.merged and _is_merged_with(row, current):
-            own = [index for index in used if index not in row.merged and cell_at(row, index)]
+            unmerged = [index for index in used if index not in row.merged and cell_at(row, index)]
             is_identified = any(index in identifying and cell_at(row, index) for index in row.merged)
-            if not own or (is_identified and all(index in names for index in own)):
-                for index in own:
+            if not unmerged or (is_identified and all(index in names for index in unmerged)):
+                for index in unmerged:
                     current = with_cell(current, index, f"{cell_at(current, index)} {cell_at(row, index)}".strip())
-                marks = {index: mark for index, mark in row.marks.items() if index in own} | dict(current.marks)
+                marks = {index: mark for index, mark in row.marks.items() if index in unmerged} | dict(current.marks)
                 current = current._replace(marks=marks, continued=(*current.continued, row.line))
                 continue
         if current is not None:

@@ -56,13 +56,13 @@ def with_known_spellings(
         name = request.program, (request.fit or ANY).group
         keys.append(_key(request.faculty_id, *name))
         listed[keys[-1]].add(name)
-    ids, found = TransactionIds(term), []
+    ids, respelled = TransactionIds(term), []
     for request, key in zip(requests, keys, strict=True):
         is_respelled = len(listed[key]) == len(allocated[key]) == 1 and listed[key] != allocated[key]
         if is_respelled and (request.faculty_id, request_id_of(request.transaction_id)) not in confirmed:
             [(program, group)] = allocated[key]
-            fit = request.fit and request.fit._replace(group=group)
-            asked = ParsedRequestRow(request.faculty_id, program, request.classrooms, request.labs, fit)
-            request = request._replace(transaction_id=ids.id_of(asked), program=program, fit=fit)
-        found.append(request)
-    return found
+            requirements = request.fit and request.fit._replace(group=group)
+            parsed = ParsedRequestRow(request.faculty_id, program, request.classrooms, request.labs, requirements)
+            request = request._replace(transaction_id=ids.id_of(parsed), program=program, fit=requirements)
+        respelled.append(request)
+    return respelled

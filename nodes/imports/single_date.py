@@ -70,24 +70,24 @@ def parse_single_date(text: str, calendar: TermCalendar | None) -> SingleDate:
 
 
 def _date_in(match: re.Match[str], calendar: TermCalendar) -> date:
-    typed = match["date"]
-    texts = [typed]
-    if not re.search(r"\d{4}", typed):
-        prefix = f"{match['numeric']}/" if match["numeric"] else f"{typed} "
+    date_text = match["date"]
+    texts = [date_text]
+    if not re.search(r"\d{4}", date_text):
+        prefix = f"{match['numeric']}/" if match["numeric"] else f"{date_text} "
         texts = [f"{prefix}{year}" for year in range(calendar.first.year, calendar.last.year + 1)]
     days = []
     for text in texts:
         try:
             days.append(DateParser([text]).read(text))
         except TimeParseError as error:
-            if error.remark.code == "unclear_date":
-                raise UnbookableDate("ambiguous", text=typed) from None
+            if error.diagnostic.code == "unclear_date":
+                raise UnbookableDate("ambiguous", text=date_text) from None
     if not days:
-        raise UnbookableDate("no_date", text=typed)
+        raise UnbookableDate("no_date", text=date_text)
     match [day for day in days if day in calendar]:
         case [day]:
             return day
         case []:
             nearest = min(days, key=lambda day: max(calendar.first - day, day - calendar.last))
             raise UnbookableDate("outside", day=nearest, first=calendar.first, last=calendar.last)
-    raise UnbookableDate("ambiguous", text=typed)
+    raise UnbookableDate("ambiguous", text=date_text)

@@ -54,7 +54,7 @@ _EARLY: Final = 8 * 60
 """An earlier start is ambiguous if other cells of the column contain afternoon times without `pm`."""
 
 
-def are_week(letters: str) -> bool:
+def are_weekday_initials(letters: str) -> bool:
     """Return whether single-letter column titles are the initials of the weekdays, starting with Monday."""
     return len(letters) > FRIDAY and any(week.startswith(plain(letters)) for week in _WEEKS)
 
@@ -64,9 +64,9 @@ def are_days(cells: Sequence[str]) -> bool:
     texts = list(map(_normalize, cells))
     if any(re.search(r"\d", text) for text in texts):
         return False
-    reader = WeekdayParser([[text] for text in texts], list(BUILT_IN_DAYS))
+    parser = WeekdayParser([[text] for text in texts], list(BUILT_IN_DAYS))
     try:
-        return all(map(reader.read, texts))
+        return all(map(parser.read, texts))
     except TimeParseError:
         return False
 
@@ -89,9 +89,9 @@ class MeetingTimeParser:
         else:
             doubtful = {word.lower() for cell in cells for word in _TWO_LETTERS.findall(cell)}
             self._weekdays = WeekdayParser(days, languages_of_titles(titles), doubtful)
-        found = [meeting for text in texts for meeting in _RANGE.finditer(text)]
-        lacks_pm = any(_may_be_pm(meeting, EARLIEST) for meeting in found)
-        has_24_hours = any(int(meeting[hour]) > 12 for meeting in found for hour in (1, 4))
+        ranges = [meeting for text in texts for meeting in _RANGE.finditer(text)]
+        lacks_pm = any(_may_be_pm(meeting, EARLIEST) for meeting in ranges)
+        has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
         self._earliest = _EARLY if lacks_pm and not has_24_hours else EARLIEST
 
     def read(self, cell: str, days: Sequence[int] = ()) -> Hours:
@@ -127,10 +127,10 @@ class MeetingTimeParser:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
         start, end = _start_and_end(match)
         if _may_be_pm(match, self._earliest):
-            typed, later = _format_range(match, 0), _format_range(match, 12)
+            as_typed, later = _format_range(match, 0), _format_range(match, 12)
             if start < EARLIEST:
-                raise TimeParseError("at_night", later, f"{typed} pm")
-            raise TimeParseError("half_day", later, f"{typed} am")
+                raise TimeParseError("at_night", later, f"{as_typed} pm")
+            raise TimeParseError("half_day", later, f"{as_typed} am")
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
             if has_12_am or not self._is_typed:
@@ -200,19 +200,19 @@ def is_time(cell: str) -> bool:
     return re.fullmatch(_TIME, cell, re.IGNORECASE) is not None
 
 
-def most_say_when(cells: Sequence[str]) -> bool:
+def mostly_times(cells: Sequence[str]) -> bool:
     """Return whether most cells contain times of day, such as `8:00`, or meeting times."""
-    reader = MeetingTimeParser(cells)
-    return 2 * sum(_contains_time(cell, reader) for cell in cells) > len(cells)
+    parser = MeetingTimeParser(cells)
+    return 2 * sum(_contains_time(cell, parser) for cell in cells) > len(cells)
 
 
-def _contains_time(cell: str, reader: MeetingTimeParser) -> bool:
+def _contains_time(cell: str, parser: MeetingTimeParser) -> bool:
     if ":" in cell and _TIMES.fullmatch(cell):
         return True
     match = _PLAIN_RANGE.fullmatch(_DASHES.sub("-", cell))
     if match and EARLIEST <= 60 * int(match[1]) < 60 * int(match[2]) <= 2 * _NOON:
         return True
     try:
-        return bool(reader.read(cell))
+        return bool(parser.read(cell))
     except TimeParseError:
         return False

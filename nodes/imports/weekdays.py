@@ -55,11 +55,11 @@ _STRAY_SHARE: Final = 0.1
 
 
 class TimeParseError(ValueError):
-    """A day, time, week or date is invalid or ambiguous. `remark` is the diagnostic to show."""
+    """A day, time, week or date is invalid or ambiguous. `diagnostic` is the diagnostic to show."""
 
-    def __init__(self, code: str, *about: str) -> None:
-        self.remark = Diagnostic(code, about)
-        super().__init__(str(self.remark))
+    def __init__(self, code: str, *values: str) -> None:
+        self.diagnostic = Diagnostic(code, values)
+        super().__init__(str(self.diagnostic))
 
 
 def languages_of_titles(titles: Iterable[str]) -> Sequence[str]:
@@ -117,12 +117,12 @@ class WeekdayParser:
             elif plain(word) in _CONJUNCTIONS and word not in self._counts and word not in self._meanings:
                 until = word if plain(word) in _UNTIL else ""
             else:
-                named = self._days(word)
+                named_days = self._days(word)
                 if until and days:
-                    if named[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named[0] < FRIDAY)):
+                    if named_days[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named_days[0] < FRIDAY)):
                         raise TimeParseError("unclear_dash", text.strip(" ,;"))
-                    days += range(days[-1] + 1, named[0])
-                days += named
+                    days += range(days[-1] + 1, named_days[0])
+                days += named_days
                 until = ""
         if len(set(days)) < len(days):
             raise TimeParseError("day_twice", text.strip(" ,;"))
@@ -137,7 +137,9 @@ class WeekdayParser:
         if any(_UNCLEAR_M in days for days in meanings):
             raise TimeParseError("unclear_m")
         if len(meanings) > 1:
-            raise TimeParseError("unclear_day", word, " / ".join("+".join(DAYS[d] for d in days) for days in meanings))
+            raise TimeParseError(
+                "unclear_day", word, " / ".join("+".join(DAYS[day] for day in days) for days in meanings)
+            )
         return meanings[0]
 
     def _words(self, text: str) -> Sequence[str]:
@@ -179,18 +181,23 @@ class WeekdayParser:
             preferred = self._preferred_reading(best) or _only_exact_reading(best)
             best = best if preferred is None else [preferred]
             is_majority = 2 * len(best[0].meanings) > len(self._counts)
-            knows_column = len(best[0].meanings) == len(self._counts) >= _DAYS_MIN
-            for word in {word for reading in best for word in reading.meanings}:
-                knowing = [reading for reading in best if word in reading.meanings]
-                is_common = may_mix and any(reading.language in BUILT_IN for reading in knowing)
-                is_initial = len(word) == 1 and word.isascii()
-                if is_common or len(word) > _SHORT_WORD or (knows_column if is_initial else is_majority):
-                    self._meanings[word] = {days for reading in knowing for days in reading.meanings[word]}
-                remaining.remove(word)
+            remaining -= self._accept_meanings(best, is_majority=is_majority, may_mix=may_mix)
             codes = {reading.language for reading in best}
             may_mix = may_mix and not (is_majority and codes.isdisjoint(BUILT_IN))
             if is_majority:
                 self._add_conjunctions([language for language in all_languages() if language.code in codes])
+
+    def _accept_meanings(self, readings: Sequence[_LanguageMatch], *, is_majority: bool, may_mix: bool) -> set[str]:
+        """Record the meanings that are unlikely to be coincidences, and return all words that the readings know."""
+        knows_column = len(readings[0].meanings) == len(self._counts) >= _DAYS_MIN
+        words = {word for reading in readings for word in reading.meanings}
+        for word in words:
+            matching = [reading for reading in readings if word in reading.meanings]
+            is_common = may_mix and any(reading.language in BUILT_IN for reading in matching)
+            is_initial = len(word) == 1 and word.isascii()
+            if is_common or len(word) > _SHORT_WORD or (knows_column if is_initial else is_majority):
+                self._meanings[word] = {days for reading in matching for days in reading.meanings[word]}
+        return words
 
     def _add_conjunctions(self, languages: Sequence[Language]) -> None:
         """Read `to` and `e` as days wherever they appear, if they are days in the column's language."""
@@ -200,21 +207,26 @@ class WeekdayParser:
 
     def _reading(self, language: Language, words: Collection[str]) -> _LanguageMatch:
         meanings: dict[str, set[tuple[int, ...]]]
-        meanings = {word: {(day,) for day in named} for word in words if (named := language.days.find(word))}
+        meanings = {word: {(day,) for day in named_days} for word in words if (named_days := language.days.find(word))}
         # A word with two meanings, such as Turkish `pa`, is not the day that the column spells differently elsewhere.
-        taken = {days for found in meanings.values() if len(found) == 1 for days in found}
-        meanings = {word: found - taken or found for word, found in meanings.items()}
-        codes = {word: days for word in words if word not in meanings and (days := _split_code(word, language.code))}
-        if len(codes) < len(self._counts) and not any(map(_is_ascending, codes.values())):
-            codes = {}  # among day names, `sal` is a typo rather than Saturday and Monday
-        if codes and (strays := self._stray_words(language)):
-            for word in codes:  # the error names a word of the language that fits best
-                self._refused_codes[word] = min(self._refused_codes.get(word, strays), strays, key=len)
-            codes = {}
+        taken = {days for candidates in meanings.values() if len(candidates) == 1 for days in candidates}
+        meanings = {word: candidates - taken or candidates for word, candidates in meanings.items()}
+        codes = self._letter_codes(language, [word for word in words if word not in meanings])
         meanings.update({word: {days} for word, days in codes.items()})
         completed = [word for word in words if meanings and word not in meanings and language.days.complete(word)]
         meanings.update({word: {(day,) for day in language.days.complete(word)} for word in completed})
         return _LanguageMatch(language.code, meanings, codes, completed)
+
+    def _letter_codes(self, language: Language, words: Sequence[str]) -> Mapping[str, tuple[int, ...]]:
+        """Return the days of each word that is a letter code, unless the column does not appear to use codes."""
+        codes = {word: days for word in words if (days := _split_code(word, language.code))}
+        if len(codes) < len(self._counts) and not any(map(_is_ascending, codes.values())):
+            return {}  # among day names, `sal` is a typo rather than Saturday and Monday
+        if codes and (strays := self._stray_words(language)):
+            for word in codes:  # the error names a word of the language that fits best
+                self._refused_codes[word] = min(self._refused_codes.get(word, strays), strays, key=len)
+            return {}
+        return codes
 
     def _stray_words(self, language: Language) -> Sequence[str]:
         """Return the words, if any, which show that the column does not consist of the language's letter codes."""
@@ -264,9 +276,20 @@ def _only_exact_reading(readings: Sequence[_LanguageMatch]) -> _LanguageMatch | 
     For example, `Ma` and `Mi` are Spanish rather than the Icelandic `má` and `mi`.
     """
     names = {language.code: language.days for language in all_languages()}
-    exact = [one for one in readings if one.codes or all(map(names[one.language].has_exactly, one.meanings))]
-    common = next((one for one in exact if one.language in BUILT_IN and len(one.meanings) > 1 and not one.codes), None)
-    return common if common and all(one.meanings == common.meanings for one in exact) else None
+    exact = [
+        reading
+        for reading in readings
+        if reading.codes or all(map(names[reading.language].has_exactly, reading.meanings))
+    ]
+    common = next(
+        (
+            reading
+            for reading in exact
+            if reading.language in BUILT_IN and len(reading.meanings) > 1 and not reading.codes
+        ),
+        None,
+    )
+    return common if common and all(reading.meanings == common.meanings for reading in exact) else None
 
 
 def _split_code(word: str, language: str) -> tuple[int, ...]:
@@ -274,11 +297,11 @@ def _split_code(word: str, language: str) -> tuple[int, ...]:
     letters = _LETTER_CODES.get(language)
     if letters is None:
         return ()
-    found = re.findall("|".join(letters), word)
+    abbreviations = re.findall("|".join(letters), word)
     # `TT` and `LMM` are attempts to write codes, and get a more helpful error than an unknown word.
-    distinct = [letter for letter in found if letter not in ("t", "m")]
-    is_code = "".join(found) == word and len(set(distinct)) == len(distinct)
-    return tuple(letters[letter] for letter in found) if is_code else ()
+    distinct = [letter for letter in abbreviations if letter not in ("t", "m")]
+    is_code = "".join(abbreviations) == word and len(set(distinct)) == len(distinct)
+    return tuple(letters[letter] for letter in abbreviations) if is_code else ()
 
 
 def weekdays_of_titles(titles: Sequence[str]) -> Mapping[str, int]:

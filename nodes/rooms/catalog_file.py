@@ -58,7 +58,7 @@ def reservation_note(config: ClusterConfig) -> str | None:
     reserved = sum(bool(room.kept_for) for room in catalog.single)
     if not reserved:
         return None
-    title = next(column.title for field in (KEPT_FOR, FACULTY) for column in columns if column.holds == field)
+    title = next(column.title for field in (KEPT_FOR, FACULTY) for column in columns if column.field == field)
     return (
         f"note: the column {title!r} of {config.catalog} reserves {reserved} of {catalog.total} rooms for "
         f"{', '.join(catalog.keepers(catalog.kept))}; to ignore it in new terms, as earlier releases did, set "
@@ -112,7 +112,7 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
     except InvalidImportFile as invalid:
-        undecoded = "" if invalid.guessed_at is None else f"; {path}:{invalid.guessed_at}: not UTF-8"
+        undecoded = "" if invalid.first_non_utf8_line is None else f"; {path}:{invalid.first_non_utf8_line}: not UTF-8"
         raise ConfigError("catalog", f"{path}: {invalid}{undecoded}") from None
     if rooms.catalog is None:
         raise ConfigError("catalog", f"{path}: {'; '.join(map(str, rooms.problems))}")

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from es.name_validation import composed, plain
 from nodes.config.text_encoding import decoded
-from nodes.imports.cells import labels_in, says_nothing
+from nodes.imports.cells import is_placeholder, labels_in
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.files.tables import Row, decoded_as_western, read_source
 from nodes.keys.principals import is_person_name
@@ -131,7 +131,7 @@ def _person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
         values = {field: [cells[column] for column in columns[field]] for field in _TITLES}
         if name := _full_name(values):
             groups = [group for cell in values[_GROUP] for group in labels_in(cell)]
-            identifiers = ["" if says_nothing(cell) else cell.lower() for cell in (*values[_EMAIL], *values[_NUMBER])]
+            identifiers = ["" if is_placeholder(cell) else cell.lower() for cell in (*values[_EMAIL], *values[_NUMBER])]
             yield _PersonRow(row.line, name, groups, identifiers)
 
 
@@ -175,7 +175,7 @@ def _rows(data: bytes) -> Sequence[Row]:
     try:
         tables = read_source(data).tables
     except InvalidImportFile as invalid:
-        if invalid.remark.code != "no_table":
+        if invalid.diagnostic.code != "no_table":
             raise
         try:
             text = decoded(data)

@@ -16,7 +16,7 @@ import click
 
 from es.replication.fold import Fold
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
-from nodes.imports.requests import RequestImport, TermDetails, read_wishes
+from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
 from ops.log.most_recent_log import from_longest_log
@@ -96,7 +96,7 @@ def request_all(
     """
     new_faculties = FacultiesToAdd(sender.cluster, sender.config, add_faculties, confirmed_faculties, yes=yes)
     read = partial(
-        read_wishes, term=sender.term, faculty_id=faculty_id, columns=columns, sheets=sheets, apart=apart,
+        read_requests, term=sender.term, faculty_id=faculty_id, columns=columns, sheets=sheets, apart=apart,
         first_day=first_day, details=_term_details(sender),
     )  # fmt: skip
     found = read_list(file, partial(new_faculties.read, read), ask=not yes)

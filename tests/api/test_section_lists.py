@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from nodes.imports.requests import TermDetails, read_wishes
+from nodes.imports.requests import TermDetails, read_requests
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
@@ -39,7 +39,7 @@ def test_a_list_that_was_imported_from_a_file_writes_no_events(api, writer, tmp_
         table.writeheader()
         table.writerows(rows)
     faculties = api.cluster.config.faculty_names()
-    from_file = read_wishes(file.read_bytes(), writer.term, faculties)
+    from_file = read_requests(file.read_bytes(), writer.term, faculties)
     from_rows = parse_list([Section(**one) for one in rows], writer.term, faculties, TermDetails()).found
     assert [one[1:] for one in from_rows.wishes] == [
         one[1:] for one in from_file.with_combined(from_file.combinable).wishes

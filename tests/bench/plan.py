@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 import click
 
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.rooms.catalog_file import load_catalog
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots
@@ -80,7 +80,7 @@ def bench(directory: Path) -> None:
 
 def _read(directory: Path, name: str) -> Scenario:
     """Read a list without its preferences, which are the rooms that the sections really had."""
-    requests = read_wishes((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).wishes
+    requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).wishes
     courses: dict[str, int] = {}
     sections = [
         Section(1, courses.setdefault(one.program, len(courses)), one.fit._replace(wishes=()), bool(one.labs))

@@ -143,16 +143,16 @@ class InvalidImportFile(ValueError):
     similar_sheets: Those of them that have the same columns as the sheet that was read.
     """
 
-    def __init__(self, remark: Diagnostic, columns: str | None = None) -> None:
-        super().__init__(str(remark))
-        self.remark = remark
+    def __init__(self, diagnostic: Diagnostic, columns: str | None = None) -> None:
+        super().__init__(str(diagnostic))
+        self.diagnostic = diagnostic
         self.columns = columns
-        self.guessed_at: int | None = None
+        self.first_non_utf8_line: int | None = None
         self.sheets: Sequence[str] = ()
         self.similar_sheets: Sequence[str] = ()
 
     def __str__(self) -> str:
-        return str(self.remark)
+        return str(self.diagnostic)
 
 
 class RowLocation(Protocol):
@@ -168,16 +168,16 @@ class RowLocation(Protocol):
 class Diagnostics:
     """Collect import diagnostics, merging identical ones for different lines."""
 
-    def __init__(self, remarks: Iterable[Diagnostic] = ()) -> None:
+    def __init__(self, diagnostics: Iterable[Diagnostic] = ()) -> None:
         self._lines: dict[tuple[str, tuple[str, ...], str | None], list[int]] = {}
-        self.extend(remarks)
+        self.extend(diagnostics)
 
     def add(self, code: str, *about: str, rows: Sequence[RowLocation] = ()) -> None:
         """Add a diagnostic for the given rows, or for the whole file if there are none."""
         self.extend([Diagnostic(code, about, (row.line,), row.sheet) for row in rows] or [Diagnostic(code, about)])
 
-    def extend(self, remarks: Iterable[Diagnostic]) -> None:
-        for code, about, lines, sheet in remarks:
+    def extend(self, diagnostics: Iterable[Diagnostic]) -> None:
+        for code, about, lines, sheet in diagnostics:
             self._lines.setdefault((code, about, sheet), []).extend(lines)
 
     def all(self) -> Sequence[Diagnostic]:
@@ -191,7 +191,7 @@ SHOWN_LINES: Final = 3
 def _format_lines(lines: Sequence[int]) -> str:
     if len(lines) == 1:
         return f"line {lines[0]}"
-    shown, more = lines[:SHOWN_LINES], len(lines) - SHOWN_LINES
-    if more > 0:
-        return f"lines {', '.join(map(str, shown))} and {more} more"
-    return f"lines {', '.join(map(str, shown[:-1]))} and {shown[-1]}"
+    first_lines, remaining = lines[:SHOWN_LINES], len(lines) - SHOWN_LINES
+    if remaining > 0:
+        return f"lines {', '.join(map(str, first_lines))} and {remaining} more"
+    return f"lines {', '.join(map(str, first_lines[:-1]))} and {first_lines[-1]}"

@@ -113,19 +113,19 @@ def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     formats = _xlsx_formats(book)
     for name, file in xlsx_sheet_files(book):
         xml, details = book.read(file), SheetDetails()
-        details.hidden.update(place[0] for _, place in _located(_HIDDEN_ROW, xml))
-        for match, place in _located(_ERROR_CELL, xml):
+        details.hidden.update(place[0] for _, place in _find_with_positions(_HIDDEN_ROW, xml))
+        for match, place in _find_with_positions(_ERROR_CELL, xml):
             if value := _VALUE.search(match[1]):
                 details.errors[place] = value[1].decode()
         if formats:
             styled = re.compile(_STYLED_CELL % b"|".join(formats))
-            details.formats.update((place, formats[match[1]]) for match, place in _located(styled, xml))
+            details.formats.update((place, formats[match[1]]) for match, place in _find_with_positions(styled, xml))
         if _FORMULA.search(xml):
-            details.unevaluated += _unevaluated(book, file)
+            details.unevaluated += _unevaluated_formulas(book, file)
         yield name, details
 
 
-def _located(pattern: re.Pattern[bytes], xml: bytes) -> Iterator[tuple[re.Match[bytes], Place]]:
+def _find_with_positions(pattern: re.Pattern[bytes], xml: bytes) -> Iterator[tuple[re.Match[bytes], Place]]:
     """Yield each row or cell element that matches `pattern`, with its position."""
     for match in pattern.finditer(xml):
         if address := _ADDRESS.search(match[0]):
@@ -137,13 +137,15 @@ def _xlsx_formats(book: ZipFile) -> Mapping[bytes, NumberFormat]:
     if "xl/styles.xml" not in book.namelist():
         return {}
     styles = fromstring(book.read("xl/styles.xml"))
-    custom = {one.get("numFmtId", ""): one.get("formatCode", "") for one in styles.findall("{*}numFmts/{*}numFmt")}
+    custom = {
+        element.get("numFmtId", ""): element.get("formatCode", "") for element in styles.findall("{*}numFmts/{*}numFmt")
+    }
     codes = {**BUILT_IN_FORMATS, **custom}
     formats = (parse_format(codes.get(style.get("numFmtId", ""), "")) for style in styles.findall("{*}cellXfs/{*}xf"))
-    return {b"%d" % index: found for index, found in enumerate(formats) if found is not None}
+    return {b"%d" % index: number_format for index, number_format in enumerate(formats) if number_format is not None}
 
 
-def _unevaluated(book: ZipFile, file: str) -> Iterator[Place]:
+def _unevaluated_formulas(book: ZipFile, file: str) -> Iterator[Place]:
     with book.open(file) as content:
         for _, element in iterparse(content):
             if element.tag.endswith("}row"):

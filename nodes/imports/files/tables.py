@@ -76,8 +76,10 @@ def decoded_as_western(data: bytes) -> str | None:
         return text
     from chardet import detect_all
 
-    found = detect_all(data, ignore_threshold=True, include_encodings=(WESTERN, *_OTHER_CODE_PAGES), compat_names=False)
-    confidence = {guess["encoding"]: guess["confidence"] for guess in found}
+    guesses = detect_all(
+        data, ignore_threshold=True, include_encodings=(WESTERN, *_OTHER_CODE_PAGES), compat_names=False
+    )
+    confidence = {guess["encoding"]: guess["confidence"] for guess in guesses}
     return text if confidence.get(WESTERN, 0) >= _CONFIDENCE_RATIO_MIN * max(confidence.values()) else None
 
 
@@ -133,11 +135,11 @@ class Table(NamedTuple):
 class DecodedFile(NamedTuple):
     """The candidate tables of a file: one per sheet for a spreadsheet, or one per separator for a text file.
 
-    `guessed_at` is the first line that is not UTF-8, if the encoding had to be guessed.
+    `first_non_utf8_line` is the first line that is not UTF-8, if the encoding had to be guessed.
     """
 
     tables: Sequence[Table]
-    guessed_at: int | None = None
+    first_non_utf8_line: int | None = None
 
 
 def read_source(data: bytes, *, verbatim: bool = False) -> DecodedFile:
@@ -153,13 +155,13 @@ def read_source(data: bytes, *, verbatim: bool = False) -> DecodedFile:
         if not sheets:
             raise InvalidImportFile(Diagnostic("empty"))
         return DecodedFile(sheets)
-    text, guessed_at = _decode(data)
+    text, first_non_utf8_line = _decode(data)
     if text.lstrip().startswith("<"):
         raise InvalidImportFile(Diagnostic("markup"))
     tables = [_split(text, separator, without_invisible if verbatim else _unescape) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
-    return DecodedFile(tables, guessed_at)
+    return DecodedFile(tables, first_non_utf8_line)
 
 
 def _decode(data: bytes) -> tuple[str, int | None]:
@@ -181,8 +183,8 @@ def _split(text: str, separator: str, clean: Callable[[str], str]) -> Table:
     reader = csv.reader(StringIO(text, newline=""), delimiter=separator)
     rows, line = [], 1
     try:
-        for written in reader:
-            cells = list(map(clean, written))
+        for raw_cells in reader:
+            cells = list(map(clean, raw_cells))
             if any(cell.strip() for cell in cells):
                 rows.append(Row(line, cells))
             line = reader.line_num + 1
@@ -200,20 +202,20 @@ def _unescape(cell: str) -> str:
 
 
 def _stored_table(rows: Sequence[SheetRow], sheet: str) -> Table:
-    found = []
+    table_rows = []
     for line, cells, *_ in rows:
         texts = [cell if isinstance(cell, str) else "" if cell[1] == "error" else cell[0] for cell in cells]
         tags = {column: cell[1] for column, cell in enumerate(cells) if not isinstance(cell, str)}
         marks = {column: tag for column, tag in tags.items() if tag not in (NUMBER, "error")}
-        found.append(Row(line, list(map(without_invisible, texts)), marks))
-    return Table(found, len(rows), sheet)
+        table_rows.append(Row(line, list(map(without_invisible, texts)), marks))
+    return Table(table_rows, len(rows), sheet)
 
 
 def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
-    found = []
+    table_rows = []
     for line, cells, is_hidden, merged in rows:
         tagged = [(column, cell) for column, cell in enumerate(cells) if not isinstance(cell, str)]
-        found.append(Row(
+        table_rows.append(Row(
             line,
             [_unescape(cell) if isinstance(cell, str) else cell[0] for cell in cells],
             {column: cell[1] for column, cell in tagged if cell[1] != NUMBER},
@@ -221,7 +223,7 @@ def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
             is_hidden=is_hidden,
             merged=merged,
         ))  # fmt: skip
-    return Table(found, len(rows), sheet)
+    return Table(table_rows, len(rows), sheet)
 
 
 def check_length(rows: Sequence[Row]) -> None:

@@ -91,29 +91,29 @@ def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
          for column, value in enumerate(values)]
         for row, values in enumerate(sheet.to_python(skip_empty_area=False))
     ]  # fmt: skip
-    failed = {place: ["", "formula"] for place in details.unevaluated}
-    failed |= {place: [text, "error"] for place, text in details.errors.items()}
-    for (row, column), cell in failed.items():
+    failed_cells = {place: ["", "formula"] for place in details.unevaluated}
+    failed_cells |= {place: [text, "error"] for place, text in details.errors.items()}
+    for (row, column), cell in failed_cells.items():
         rows += [[] for _ in range(len(rows), row + 1)]
         rows[row] += [""] * (column + 1 - len(rows[row]))
         rows[row][column] = cell
-    filled = [row for row, cells in enumerate(rows) if any(cells)]
+    filled_rows = [row for row, cells in enumerate(rows) if any(cells)]
     merged: dict[int, list[int]] = {}
     for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged:
         for row in range(top + 1, min(bottom + 1, len(rows))):
             if left < min(len(rows[row]), len(rows[top])):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]
                 merged.setdefault(row, []).append(left)
-    kept = islice(filled, HEADER_ROWS_MAX + ROWS_MAX + 1)
-    return [(row + 1, rows[row], row in details.hidden, merged.get(row, [])) for row in kept]
+    row_indexes = islice(filled_rows, HEADER_ROWS_MAX + ROWS_MAX + 1)
+    return [(row + 1, rows[row], row in details.hidden, merged.get(row, [])) for row in row_indexes]
 
 
 def _cell(value: object, number_format: NumberFormat | str | None) -> str | list[str]:
     if isinstance(value, bool):
         return "1" if value else "0"
     if isinstance(value, int | float):
-        text, shown = general(value), displayed(value, number_format)
-        return text if text == shown and "." not in text else [text, NUMBER, shown]
+        text, displayed_text = general(value), displayed(value, number_format)
+        return text if text == displayed_text and "." not in text else [text, NUMBER, displayed_text]
     if isinstance(value, date):
         if str(value).removesuffix(" 00:00:00") not in _DAY_ONE:
             return [str(value), "date"]

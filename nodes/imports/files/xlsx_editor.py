@@ -61,13 +61,13 @@ def edit_xlsx(data: bytes, sheets: Mapping[str, SheetCells]) -> bytes:
             edits = {file: sheets[name] for name, file in xlsx_sheet_files(book) if name in sheets}
             tables = {table: cells for file, cells in edits.items() for table in _table_files(book, file)}
             for name in dict.fromkeys(book.namelist()):
-                with book.open(name) as old, copy.open(name, "w") as new:
+                with book.open(name) as source, copy.open(name, "w") as target:
                     if name in edits:
-                        new.write(_edit_sheet(old.read().decode(), edits[name]).encode())
+                        target.write(_edit_sheet(source.read().decode(), edits[name]).encode())
                     elif name in tables:
-                        new.write(_edit_table(old.read().decode(), tables[name]).encode())
+                        target.write(_edit_table(source.read().decode(), tables[name]).encode())
                     else:
-                        copyfileobj(old, new)
+                        copyfileobj(source, target)
         except (BadZipFile, zlib.error, ParseError, UnicodeDecodeError) as error:
             raise InvalidImportFile(Diagnostic("broken", (str(error),))) from None
     return result.getvalue()

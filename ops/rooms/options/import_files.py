@@ -11,7 +11,7 @@ from typing import Any, Final, TypeVar
 import click
 
 from nodes.config.cluster import one_host
-from nodes.imports.columns import DAYS, PASSED, Column
+from nodes.imports.columns import DAYS, IGNORED, Column
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.requests import RequestImport
 from nodes.imports.room_types import LEFT_OUT
@@ -119,14 +119,14 @@ def print_warnings(notes: Iterable[Diagnostic]) -> None:
 
 
 def _help(invalid: InvalidImportFile) -> str:
-    undecoded = "" if invalid.guessed_at is None else f" (line {invalid.guessed_at} is not UTF-8)"
+    undecoded = "" if invalid.first_non_utf8_line is None else f" (line {invalid.first_non_utf8_line} is not UTF-8)"
     sheets = f"; other sheets, for --sheet: {printable(', '.join(invalid.sheets))}" if invalid.sheets else ""
     if invalid.columns is None:
         return undecoded + sheets
     columns = f"--columns {printable(invalid.columns)}"
-    match invalid.remark.code:
+    match invalid.diagnostic.code:
         case "no_column":
-            return f"{undecoded}{sheets}; write {invalid.remark.about[0]} in its place in {columns}"
+            return f"{undecoded}{sheets}; write {invalid.diagnostic.about[0]} in its place in {columns}"
         case "no_faculty":
             by_sheet = "; if each sheet is a faculty, add --all-sheets" if invalid.similar_sheets else ""
             return f"; give one for all rows with --faculty ID, or write faculty in its place in {columns}{by_sheet}"
@@ -146,7 +146,7 @@ def print_rooms(path: Path, found: RoomImport) -> None:
 def print_columns(columns: Sequence[Column]) -> None:
     """Print the field that each column was mapped to."""
     rows = [
-        {"column": title or str(number), "holds": label or holds.removeprefix(PASSED)}
+        {"column": title or str(number), "holds": label or holds.removeprefix(IGNORED)}
         for number, (title, holds, label) in enumerate(columns, 1)
     ]
     print_table(rows, ("column", "holds"))

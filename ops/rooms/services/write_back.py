@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, SourceRow, read_source
-from nodes.imports.request_rows import SECTIONS, WISHES
-from nodes.imports.requests import RequestImport, TermDetails, read_wishes
+from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
+from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.rooms.services.row_matching import ANY_FACULTY, TermRequest, TermRequests
 from ops.terminal.output import csv_field, printable
@@ -31,7 +31,7 @@ _SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours")
 
 
 class ReadOptions(NamedTuple):
-    """The options with which a file is read. See `read_wishes`."""
+    """The options with which a file is read. See `read_requests`."""
 
     faculty_id: int | None = None
     columns: str | None = None
@@ -73,7 +73,7 @@ def file_with_rooms(
         results.update(dict.fromkeys(found.source_rows[row.transaction_id], result))
     text = printable if found.sheets else _csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
-    words = SECTIONS if found.has_hours else WISHES
+    words = SECTIONS if found.has_hours else REQUEST_COLUMNS
     copy = with_result_columns(data, source, cells, words, options.columns, found.sheets)
     with_room = sum(bool(room) for room, _ in results.values())
     return FileWithRooms(copy, found.notes, with_room, len(results) - with_room)
@@ -85,7 +85,7 @@ def _read(
     """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
     first_day = options.first_day if requests.calendar is None else None
     read = partial(
-        read_wishes, source, requests.term, faculties, columns=options.columns, sheets=options.sheets,
+        read_requests, source, requests.term, faculties, columns=options.columns, sheets=options.sheets,
         first_day=first_day, apart=options.apart, details=TermDetails(requests.calendar), cross_listing=False,
     )  # fmt: skip
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id

@@ -50,7 +50,7 @@ def test_the_cause_is_named(name: str, code: str) -> None:
     [path] = FOLDER.glob(name)
     with pytest.raises(InvalidImportFile) as invalid:
         read_rooms(path.read_bytes())
-    assert invalid.value.remark.code == code
+    assert invalid.value.diagnostic.code == code
 
 
 def test_rooms_that_contradict_themselves_are_named_with_their_lines() -> None:

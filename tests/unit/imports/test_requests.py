@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import RequestImport, read_wishes
+from nodes.imports.requests import RequestImport, read_requests
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest
 from tests.unit.imports.files import workbook
@@ -18,7 +18,7 @@ HEADER = "Facultad;Código;Asignatura;Nº de aulas;Laboratorios;Estudiantes;Requ
 
 
 def read(text: str, term: str = "2026-1", **options: Any) -> RequestImport:
-    return read_wishes(text.encode(), term, FACULTIES, **options)
+    return read_requests(text.encode(), term, FACULTIES, **options)
 
 
 def asked(wish: ImportedRequest) -> tuple[object, ...]:
@@ -73,9 +73,9 @@ def test_problems_are_named_with_their_line() -> None:
 def test_a_sheet_may_be_a_faculty() -> None:
     header = ["Programa", "Aulas"]
     file = workbook([header, ["Física", 2]], [header, ["Piano", 1]], names="Ingeniería,Artes")
-    found = read_wishes(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"])
+    found = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"])
     assert [asked(wish) for wish in found.wishes] == [(1, "Física", 2, 0, None), (2, "Piano", 1, 0, None)]
-    found = read_wishes(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2)
+    found = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2)
     assert [wish.faculty_id for wish in found.wishes] == [2, 2]
 
 
@@ -84,7 +84,7 @@ def test_a_code_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
         sheet.write_datetime(1, 0, datetime(2026, 3, 10), book.add_format({"num_format": "mmm-yy"}))  # noqa: DTZ001
 
     file = workbook([["Código", "Asignatura"], ["", "Física"], ["CIT1", "Química"]], change=date)
-    found = read_wishes(file, "2026-1", FACULTIES, faculty_id=1)
+    found = read_requests(file, "2026-1", FACULTIES, faculty_id=1)
     assert [str(problem).partition(":")[::2] for problem in found.problems] == [
         ("line 2", " code is a date, 2026-03-10: format the column as text, and type it again")
     ]
@@ -111,5 +111,5 @@ def test_a_list_that_an_earlier_release_sent_has_the_same_ids() -> None:
 
 def test_a_section_keeps_the_transaction_id_of_earlier_releases():
     data = b"Course,Group,Students,Hours,Weeks\nArt,01,30,Mo 8-10,1-7\n"
-    [request] = read_wishes(data, "2025-2", {1: "Science"}, faculty_id=1).wishes
+    [request] = read_requests(data, "2025-2", {1: "Science"}, faculty_id=1).wishes
     assert request.transaction_id == "70592323-9f13-54cf-a4c0-f711389ffd02"

@@ -8,8 +8,8 @@ from datetime import date
 
 import pytest
 
-from nodes.imports.cells import mark_of
-from nodes.imports.requests import read_wishes
+from nodes.imports.cells import detect_conversion
+from nodes.imports.requests import read_requests
 from projections.rooms.domain.meeting_times import DAYS, hours_in_short, week_texts
 
 MONDAY = date(2026, 9, 7)
@@ -17,7 +17,7 @@ MONDAY = date(2026, 9, 7)
 
 def read(titles, *rows, **options):
     text = "\n".join([f"Course;{titles}", *(row if row[0] == "=" else f"C{n};{row}" for n, row in enumerate(rows))])
-    return read_wishes(text.replace("\n=", "\n").encode(), "2026-2", {1: "Science"}, faculty_id=1, **options)
+    return read_requests(text.replace("\n=", "\n").encode(), "2026-2", {1: "Science"}, faculty_id=1, **options)
 
 
 def results(found):
@@ -215,7 +215,9 @@ def test_dates_that_do_not_determine_a_meeting_are_left_out():
 
 
 def test_names_that_a_spreadsheet_turned_into_dates_are_detected_in_other_languages():
-    assert [mark_of(text) for text in ("01.lut", "02-Şub", "03-мар", "01-lab", "2 pro")] == ["date"] * 3 + [None] * 2
+    assert [detect_conversion(text) for text in ("01.lut", "02-Şub", "03-мар", "01-lab", "2 pro")] == ["date"] * 3 + [
+        None
+    ] * 2
 
 
 def test_a_weekday_that_contradicts_its_date_is_reported():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.imports.section_spelling import with_known_spellings
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
@@ -23,7 +23,7 @@ def send():
     def send(*rows):
         data = "\n".join(("Course;Group;Hours", *rows)).encode()
         inventory = driver.machine.inventory
-        requests = with_known_spellings(read_wishes(data, TERM, {1: "Artes"}, faculty_id=1).wishes, inventory, TERM)
+        requests = with_known_spellings(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).wishes, inventory, TERM)
         for one in requests:
             program_id = programs.setdefault(one.program, len(programs) + 1)
             driver.do(Reserve(one.transaction_id, 1, "Artes", program_id, one.program, TERM, 1, 0, fit=one.fit))

@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import RequestImport, read_wishes
+from nodes.imports.requests import RequestImport, read_requests
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.imports.files import workbook
 
 
 def read(text: str, **options: Any) -> RequestImport:
-    return read_wishes(text.encode(), "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
+    return read_requests(text.encode(), "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
 
 
 def sections(found: RequestImport) -> list[tuple[str, str, str]]:
@@ -98,7 +98,10 @@ def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
 @pytest.mark.parametrize(
     ("cells", "columns"),
     [
-        ("8:00;10:00", "from,until"), ("Lu 8-10;", "hours,-"), ("08:00 - 10:00;x", "hours,-"), ("8-10;", "hours,-"),
+        ("8:00;10:00", "from,until"),
+        ("Lu 8-10;", "hours,-"),
+        ("08:00 - 10:00;x", "hours,-"),
+        ("8-10;", "hours,-"),
     ],
 )
 def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells: str, columns: str) -> None:
@@ -124,7 +127,7 @@ def test_hours_of_which_a_spreadsheet_made_a_date_are_named() -> None:
         sheet.write_datetime(1, 2, date(2026, 10, 8), book.add_format({"num_format": "d-mmm"}))
 
     file = workbook([header, ["Física", "01", "", ""], ["Arte", "01", "", "8:00-10:00"]], change=change)
-    found = read_wishes(file, "2026-2", {1: "Ingeniería"}, faculty_id=1)
+    found = read_requests(file, "2026-2", {1: "Ingeniería"}, faculty_id=1)
     assert [str(remark) for row in found.left_out for remark in row.why] == [
         "line 2: Lunes is a date, 2026-10-08: format the column as text, and type it again"
     ]

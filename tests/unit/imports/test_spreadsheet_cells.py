@@ -9,7 +9,7 @@ import pytest
 
 from es.name_validation import is_name
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.imports.rooms import read_rooms
 from nodes.rooms.catalog_file import catalog_text, load_catalog
 from ops.terminal.output import write_csv
@@ -20,7 +20,7 @@ from tests.unit.imports.test_sections import read, sections
 
 
 def read_file(data, **options):
-    return read_wishes(data, "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
+    return read_requests(data, "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
 
 
 def notes(found, code):

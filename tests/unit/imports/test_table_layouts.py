@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.imports.rooms import read_rooms
 from tests.unit.imports.files import workbook
 from tests.unit.imports.test_sections import read, sections
@@ -51,8 +51,8 @@ def test_merging_rows_that_differ_in_an_unknown_column_is_reported(hours):
 @pytest.mark.parametrize("title", ["College", "Coll Code"])
 def test_a_college_is_the_faculty_only_without_a_default(title):
     data = f"Course,{title},Faculty,Hours\nOptics,Ciencias,Dr. Ruiz,Mo 8-9\n".encode()
-    assert read_wishes(data, "T", FACULTIES).wishes[0].faculty_id == 2
-    assert read_wishes(data, "T", FACULTIES, faculty_id=1).wishes[0].faculty_id == 1
+    assert read_requests(data, "T", FACULTIES).wishes[0].faculty_id == 2
+    assert read_requests(data, "T", FACULTIES, faculty_id=1).wishes[0].faculty_id == 1
 
 
 def test_a_faculty_column_of_teachers_is_ignored():
@@ -72,8 +72,8 @@ def test_a_faculty_column_of_teachers_is_ignored():
 )
 def test_a_missing_column_is_named(text, code, columns):
     with pytest.raises(InvalidImportFile) as invalid:
-        read_wishes(text.encode(), "T", FACULTIES)
-    assert (invalid.value.remark.code, invalid.value.columns) == (code, columns)
+        read_requests(text.encode(), "T", FACULTIES)
+    assert (invalid.value.diagnostic.code, invalid.value.columns) == (code, columns)
 
 
 def test_days_without_times_are_reported():
@@ -183,4 +183,4 @@ def test_sheets_with_the_same_columns_are_named_and_can_be_read_together():
 def test_a_refusal_names_the_cause_and_suggests_plausible_columns(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read(text)
-    assert (raised.value.remark.code, raised.value.columns) == (code, columns)
+    assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)

@@ -12,7 +12,7 @@ from es.name_validation import without_invisible
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
-from nodes.imports.requests import RequestImport, TermDetails, read_wishes
+from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from ops.web.api.endpoints import INTEGER_MAX, Input
 
 CELL_CHARS_MAX: Final = 1_000
@@ -71,7 +71,7 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
         found = _read(rows, term, faculties, details)
     except InvalidImportFile as invalid:
         # No row is usable, and the reader's message is about a file's columns.
-        code = "no_program" if invalid.remark.code == "nothing" else "no_hours_there"
+        code = "no_program" if invalid.diagnostic.code == "nothing" else "no_hours_there"
         reasons = (_text(Diagnostic(code if _has_times(row) else "no_hours")) for row in rows)
         return ParsedList(RequestImport((), (), (), ()), {}, dict(enumerate(reasons)), {})
     request_of = {
@@ -100,7 +100,7 @@ def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], deta
         for line, row in enumerate(rows, 1)
     ]
     source, columns = DecodedFile([Table(table, len(table))]), ",".join((*_FIELDS, "-"))
-    found = read_wishes(source, term, faculties, columns=columns, details=details)
+    found = read_requests(source, term, faculties, columns=columns, details=details)
     return found.with_combined(found.combinable)
 
 

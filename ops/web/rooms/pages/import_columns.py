@@ -18,7 +18,7 @@ from starlette.routing import Route
 
 from nodes.imports import columns as fields
 from nodes.imports import request_rows
-from nodes.imports.columns import PASSED, ColumnVocabulary, column_list
+from nodes.imports.columns import IGNORED, ColumnVocabulary, column_list
 from nodes.imports.file_outline import outline_of
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import RequestImport
@@ -51,7 +51,7 @@ ROOM_FILES: Final = FileKind(
 )
 REQUEST_FILES: Final = FileKind(
     "/pedir/lista",
-    (request_rows.SECTIONS, request_rows.WISHES),
+    (request_rows.SECTIONS, request_rows.REQUEST_COLUMNS),
     (
         request_rows.PROGRAM, request_rows.CODE, request_rows.GROUP, request_rows.CRN, fields.FACULTY, fields.SEATS,
         fields.DAYS, fields.HOURS, fields.FROM, fields.UNTIL, request_rows.WEEKS, request_rows.DATES,
@@ -125,7 +125,7 @@ class ColumnChooser:
         """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
         if invalid.columns is None:
             return None
-        is_detected = invalid.remark.code == "no_faculty" and file.columns is None
+        is_detected = invalid.diagnostic.code == "no_faculty" and file.columns is None
         return await self._page(
             request, file._replace(shown=invalid.columns.split(","), is_detected=is_detected), invalid
         )
@@ -138,16 +138,16 @@ class ColumnChooser:
 
     async def _page(self, request: Request, file: UploadedFile, invalid: InvalidImportFile | None = None) -> Response:
         say = texts_in(request)
-        sheets = [invalid.remark.sheet] if invalid and invalid.remark.sheet and not file.sheets else file.sheets
+        sheets = [invalid.diagnostic.sheet] if invalid and invalid.diagnostic.sheet and not file.sheets else file.sheets
         outline = await run_in_threadpool(outline_of, file.data, self._kind.vocabularies, sheets)
-        shown = list(islice(chain(file.shown, repeat(PASSED)), len(outline.columns)))
+        shown = list(islice(chain(file.shown, repeat(IGNORED)), len(outline.columns)))
         file = file._replace(sheets=outline.selected, shown=shown)
         names = dict(say.table("lists.holds"))
         names |= {field: say(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
         return page(
             request, "rooms/import_columns.html", 200 if invalid is None else 400,
             action=self._kind.path, key=self._files.keep(file), file=file, outline=outline,
-            choices={PASSED: say("lists.passed"), **{field: names[field] for field in self._kind.fields}},
+            choices={IGNORED: say("lists.passed"), **{field: names[field] for field in self._kind.fields}},
             faculties=self._faculties(request), error=invalid and f"{file.name}: {refused(invalid, say)}",
-            lacks_faculty=invalid is not None and invalid.remark.code == "no_faculty",
+            lacks_faculty=invalid is not None and invalid.diagnostic.code == "no_faculty",
         )  # fmt: skip

@@ -21,10 +21,10 @@ from starlette.routing import BaseRoute, Route
 
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.columns import DAYS, FROM, HOURS, PASSED, SEATS, UNTIL, Column
+from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, SEATS, UNTIL, Column
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.request_rows import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget, rooms_now
@@ -159,7 +159,7 @@ def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
 
 def titles(columns: Sequence[Column], *holds: str) -> str:
     """Return the titles of the columns that hold any of the given fields, separated by commas."""
-    return ", ".join(column.title for column in columns if column.holds in holds and column.title)
+    return ", ".join(column.title for column in columns if column.field in holds and column.title)
 
 
 def section_rows(
@@ -227,7 +227,7 @@ def section_page(
         name: titles(found.columns, *holds)
         for name, holds in (
             ("program", (PROGRAM, GROUP)), ("seats", (SEATS,)), ("wishes", (PREFERENCES,)),
-            ("hours", (DAYS, HOURS, FROM, UNTIL, *WEEKDAYS, WEEKS, DATES)), ("passed", (PASSED,)),
+            ("hours", (DAYS, HOURS, FROM, UNTIL, *WEEKDAYS, WEEKS, DATES)), ("passed", (IGNORED,)),
         )
     }  # fmt: skip
     return page(
@@ -288,7 +288,7 @@ def routes(
         columns, own = file.columns, int(faculty) if faculty in map(str, faculties) else None
         sheets, first_day = file.sheets, _day(str(fields.get("desde", "")))
         read = partial(
-            read_wishes, file.data, term, faculty_id=own, columns=columns, sheets=sheets,
+            read_requests, file.data, term, faculty_id=own, columns=columns, sheets=sheets,
             apart="aparte" in fields, first_day=first_day, details=term_details(follower.chronicle, config, term),
         )  # fmt: skip
         try:

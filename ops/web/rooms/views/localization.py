@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 from starlette.datastructures import FormData
 from starlette.responses import RedirectResponse, Response
 
-from nodes.imports.columns import PASSED, Column
+from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
@@ -129,16 +129,16 @@ def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
 
 def refused(invalid: InvalidImportFile, say: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
-    return _translate_diagnostic(invalid.remark, say)
+    return _translate_diagnostic(invalid.diagnostic, say)
 
 
 def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
     """Return the title of each imported column and the translated name of the field that it holds."""
     known = say.table("lists.holds")
     return [
-        (column.title or str(number), column.label or known.get(column.holds, say("lists.passed")))
+        (column.title or str(number), column.label or known.get(column.field, say("lists.passed")))
         for number, column in enumerate(columns, 1)
-        if column.holds != PASSED
+        if column.field != IGNORED
     ]
 
 

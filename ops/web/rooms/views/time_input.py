@@ -55,5 +55,5 @@ def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> 
 
 
 def _unclear(text: str, error: TimeParseError, say: Translations) -> TimeInput:
-    [sentence] = told([error.remark], say)
+    [sentence] = told([error.diagnostic], say)
     return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

@@ -8,7 +8,7 @@ from uuid import uuid4
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_wishes
+from nodes.imports.requests import read_requests
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from ops.rooms.services.term_for_import import term_details
@@ -51,7 +51,7 @@ class Registrar:
 
     def read(self, text, **options):
         details = term_details(RequestHistory.of(self.driver.batches), None, TERM)
-        return read_wishes(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
+        return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
 
     def preview(self, rows, header=HEADER, *, cross_listed=False, **options):
         found = self.read(header + rows)
