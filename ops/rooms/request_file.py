@@ -103,12 +103,12 @@ def request_all(
     sender = sender._replace(config=new_faculties.config)
     found = found.with_combined(found.combinable) if cross_listed else found
     preview = None
-    if found.wishes and not found.problems:
+    if found.requests and not found.problems:
         options = ImportOptions(again, replaces, in_order, ignore_order, move)
-        preview = _dry_run(found.wishes, sender, options)
+        preview = _dry_run(found.requests, sender, options)
         is_undecided = preview is not None and replaces is None and any(row.former for row in preview.rows)
         if preview is not None and is_undecided and not _asks_to_replace(preview, yes=yes):
-            preview = _dry_run(found.wishes, sender, options._replace(replaces=False))
+            preview = _dry_run(found.requests, sender, options._replace(replaces=False))
     if output != JSON:
         _print_preview(file, found, preview, sender.config.faculty_names())
     elif preview is not None:
@@ -117,14 +117,16 @@ def request_all(
     new_faculties.print_offer()
     if found.problems:
         raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}; nothing was sent", REFUSED)
-    if not found.wishes:
+    if not found.requests:
         raise CommandExit(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
-    if (exceeded := exceeded_limit(found.wishes, None if preview is None else preview.rows)) is not None:
+    if (exceeded := exceeded_limit(found.requests, None if preview is None else preview.rows)) is not None:
         raise CommandExit(f"{file}: {exceeded}; nothing was sent", REFUSED)
-    requests = f"{count(len(found.wishes), 'request')} for term {printable(sender.term)}"
+    requests = f"{count(len(found.requests), 'request')} for term {printable(sender.term)}"
     confirmed(f"{new_faculties.question} {requests}{_consequences(preview) if found.has_hours else ''}?", yes)
     new_faculties.add()
-    exit_code = _send_all(found.wishes if preview is None else preview.wishes, sender, preview, yes=yes, output=output)
+    exit_code = _send_all(
+        found.requests if preview is None else preview.wishes, sender, preview, yes=yes, output=output
+    )
     if found.left_out:
         rows = count(len(found.left_out), "row")
         click.echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
@@ -261,7 +263,7 @@ def _exit_status(sent: BulkSubmission) -> int:
 
 def _print_preview(file: Path, found: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
     trials = None if preview is None else preview.rows
-    click.echo(f"{file}: {count(len(found.wishes), 'request')}")
+    click.echo(f"{file}: {count(len(found.requests), 'request')}")
     if preview is not None and found.has_hours:
         print_plan(preview)
     print_cross_listings(found)
@@ -269,14 +271,14 @@ def _print_preview(file: Path, found: RequestImport, preview: ListPreview | None
     if found.left_out:
         click.echo(f"{count(len(found.left_out), 'row')} left out:")
         print_table(list(map(_left_out, found.left_out)), ("line", "program", "group", "hours", "why"))
-    rows = [_row(wish, faculties, preview and preview.calendar) for wish in found.wishes]
+    rows = [_row(wish, faculties, preview and preview.calendar) for wish in found.requests]
     if trials is not None:
         rows = [
             {**row, "has": trial.had, "gets": _gets(trial)}
             for row, trial in zip(rows, trials, strict=True)
             if (trial.has_room and not trial.is_refused) or not found.has_hours
         ]
-    passed = _SAME_FOR_ALL if found.has_hours and {wish[4:6] for wish in found.wishes} <= {(1, 0)} else ()
+    passed = _SAME_FOR_ALL if found.has_hours and {wish[4:6] for wish in found.requests} <= {(1, 0)} else ()
     shown = [column for column in COLUMNS if column not in passed and any(row.get(column) is not None for row in rows)]
     if rows:
         print_table(rows, shown)

@@ -80,7 +80,7 @@ def bench(directory: Path) -> None:
 
 def _read(directory: Path, name: str) -> Scenario:
     """Read a list without its preferences, which are the rooms that the sections really had."""
-    requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).wishes
+    requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).requests
     courses: dict[str, int] = {}
     sections = [
         Section(1, courses.setdefault(one.program, len(courses)), one.fit._replace(wishes=()), bool(one.labs))

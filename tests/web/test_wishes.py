@@ -29,10 +29,8 @@ def hand_in(page: Page, tmp_path: Path) -> None:
     page.get_by_role("button", name="Vista previa").click()
 
 
-CROSS_LISTED = (
-    "Facultad;Curso;Grupo;Inscritos;Horario;XListings\nCiencias;Ecología;01;{};Ju 8-10;K1\n"
+CROSS_LISTED = "Facultad;Curso;Grupo;Inscritos;Horario;XListings\nCiencias;Ecología;01;{};Ju 8-10;K1\n" \
     "Ciencias;Botánica;02;12;Ju 8-10;K1\n"
-)
 
 
 def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, visit, tmp_path):

@@ -64,8 +64,8 @@ def file_with_rooms(
     source = read_source(data)
     found = _read(source, requests, faculties, options)
     results = dict(_skipped_rows(found, describe))
-    matches = requests.match(found.wishes)
-    for row in found.wishes:
+    matches = requests.match(found.requests)
+    for row in found.requests:
         if row.transaction_id in matches.ambiguous:
             result = "", say("copy.ambiguous")
         else:
@@ -91,10 +91,10 @@ def _read(
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_shared_names:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
-            if not (named := read()).unknown_faculties and named.wishes:
-                return read(apart=True) if any(map(requests.is_split, named.wishes)) else named
+            if not (named := read()).unknown_faculties and named.requests:
+                return read(apart=True) if any(map(requests.is_split, named.requests)) else named
     found = read(faculty_id=faculty_id)
-    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, found.wishes)) else found
+    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, found.requests)) else found
 
 
 def _csv_text(text: str) -> str:

@@ -18,7 +18,7 @@ def superseded(before, after):
     """Import the first file, and return how many allocations each request of the second one would replace."""
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    old, new = (read_requests(text.encode(), TERM, FACULTIES, faculty_id=1).wishes for text in (before, after))
+    old, new = (read_requests(text.encode(), TERM, FACULTIES, faculty_id=1).requests for text in (before, after))
     for one in old:
         driver.do(Reserve(one.transaction_id, 1, "Science", 1, one.program, TERM, 1, 0, fit=one.fit))
         driver.do(Answer(one.transaction_id, 1, accept=True))

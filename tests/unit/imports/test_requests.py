@@ -27,26 +27,32 @@ def asked(wish: ImportedRequest) -> tuple[object, ...]:
 
 def test_a_row_is_a_request() -> None:
     found = read(f"{HEADER}\ningenieria;CIT1;Física;2;1;45;accesible, Mac;Bloque A\n2;;Piano;;;;;\n")
-    assert [asked(wish) for wish in found.wishes] == [
+    assert [asked(wish) for wish in found.requests] == [
         (1, "CIT1 Física", 2, 1, Requirements(45, ("accesible", "Mac"), ("Bloque A",))), (2, "Piano", 1, 0, None),
     ]  # fmt: skip
     assert ([(note.code, note.lines) for note in found.notes], found.problems) == ([("no_enrollment", (3,))], [])
 
 
 def test_who_asks_for_labs_alone_gets_no_classroom() -> None:
-    assert asked(read("Programa;Labs\nFísica;2\n", faculty_id=1).wishes[0]) == (1, "Física", 0, 2, None)
+    assert asked(read("Programa;Labs\nFísica;2\n", faculty_id=1).requests[0]) == (1, "Física", 0, 2, None)
 
 
 def test_headers_of_other_languages_are_known_or_passed_over() -> None:
     for header in ("Filière;Nombre de salles;Effectif", "Corso di studi;Numero di aule;Studenti"):
-        assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).wishes[0]) == (1, "Física", 2, 0, Requirements(45))
+        assert asked(read(f"{header}\nFísica;2;45\n", faculty_id=1).requests[0]) == (
+            1,
+            "Física",
+            2,
+            0,
+            Requirements(45),
+        )
     rows = "Bölüm;Fakülte;Öğrenci\nFizik;Artes;30\nKimya;Artes;45\n"
     with pytest.raises(InvalidImportFile) as invalid:
         read(rows)
     assert invalid.value.columns == "program,faculty,seats"
     for columns in ("program,faculty,seats", "program,faculty", "program"):
         found = read(rows, columns=columns, faculty_id=1)
-        assert [wish.program for wish in found.wishes] == ["Fizik", "Kimya"]
+        assert [wish.program for wish in found.requests] == ["Fizik", "Kimya"]
 
 
 def test_columns_can_be_named() -> None:
@@ -54,7 +60,7 @@ def test_columns_can_be_named() -> None:
     with pytest.raises(InvalidImportFile, match="no column for programs: found ID SECCION, CODIGO SECCION"):
         read(sections, faculty_id=1)
     found = read(sections, faculty_id=1, columns="-,program,mac,-,seats")
-    assert asked(found.wishes[0]) == (1, "CIT1000_CA01", 1, 0, Requirements(45, ("mac",)))
+    assert asked(found.requests[0]) == (1, "CIT1000_CA01", 1, 0, Requirements(45, ("mac",)))
 
 
 def test_problems_are_named_with_their_line() -> None:
@@ -74,9 +80,9 @@ def test_a_sheet_may_be_a_faculty() -> None:
     header = ["Programa", "Aulas"]
     file = workbook([header, ["Física", 2]], [header, ["Piano", 1]], names="Ingeniería,Artes")
     found = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"])
-    assert [asked(wish) for wish in found.wishes] == [(1, "Física", 2, 0, None), (2, "Piano", 1, 0, None)]
+    assert [asked(wish) for wish in found.requests] == [(1, "Física", 2, 0, None), (2, "Piano", 1, 0, None)]
     found = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2)
-    assert [wish.faculty_id for wish in found.wishes] == [2, 2]
+    assert [wish.faculty_id for wish in found.requests] == [2, 2]
 
 
 def test_a_code_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
@@ -88,12 +94,12 @@ def test_a_code_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
     assert [str(problem).partition(":")[::2] for problem in found.problems] == [
         ("line 2", " code is a date, 2026-03-10: format the column as text, and type it again")
     ]
-    assert [wish.program for wish in found.wishes] == ["CIT1 Química"]
+    assert [wish.program for wish in found.requests] == ["CIT1 Química"]
 
 
 def test_a_file_that_is_read_again_asks_for_the_same() -> None:
     def ids(text: str, term: str = "2026-1") -> list[str]:
-        return [wish.transaction_id for wish in read(f"Facultad;Programa;Aulas\n{text}", term).wishes]
+        return [wish.transaction_id for wish in read(f"Facultad;Programa;Aulas\n{text}", term).requests]
 
     first = ids("1;Física;2\n1;Física;2\n2;Piano;1\n")
     assert len(set(first)) == 3
@@ -104,12 +110,12 @@ def test_a_file_that_is_read_again_asks_for_the_same() -> None:
 
 def test_a_list_that_an_earlier_release_sent_has_the_same_ids() -> None:
     found = read("Programa,Salones,Puestos,Necesita\nFísica,2,45,mac\nPiano,1,,\n", faculty_id=1)
-    assert [wish.transaction_id for wish in found.wishes] == [
+    assert [wish.transaction_id for wish in found.requests] == [
         "54bdedc2-4545-5262-9e92-e33872bb41f1", "9f8add23-45b2-5921-9083-21bcdd5eebd1",
     ]  # fmt: skip
 
 
 def test_a_section_keeps_the_transaction_id_of_earlier_releases():
     data = b"Course,Group,Students,Hours,Weeks\nArt,01,30,Mo 8-10,1-7\n"
-    [request] = read_requests(data, "2025-2", {1: "Science"}, faculty_id=1).wishes
+    [request] = read_requests(data, "2025-2", {1: "Science"}, faculty_id=1).requests
     assert request.transaction_id == "70592323-9f13-54cf-a4c0-f711389ffd02"

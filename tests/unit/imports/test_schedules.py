@@ -22,7 +22,7 @@ def read(titles, *rows, **options):
 
 def results(found):
     """Return each row's meeting times or the code of its error, in file order."""
-    rows = [(wish.line, hours_in_short(wish.fit.hours)) for wish in found.wishes]
+    rows = [(wish.line, hours_in_short(wish.fit.hours)) for wish in found.requests]
     return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in found.left_out])]
 
 
@@ -32,7 +32,7 @@ def days(*cells, titles="Day;Time"):
 
 
 def weeks(found):
-    return [",".join(week_texts(wish.fit.weeks)) for wish in found.wishes]
+    return [",".join(week_texts(wish.fit.weeks)) for wish in found.requests]
 
 
 WEEKS = {
@@ -110,7 +110,7 @@ def test_column_titles_decide_between_languages():
 
 def test_one_placeholder_does_not_invalidate_a_column_of_letter_codes():
     found = read("Days;Time", *(f"MWF;{hour}:00-{hour}:50" for hour in range(8, 18)), "TBA;8:00-9:00")
-    assert len(found.wishes) == 10
+    assert len(found.requests) == 10
     assert [str(row.why[0]) for row in found.left_out] == ["line 12: tba is not a day of the week"]
 
 
@@ -177,7 +177,7 @@ def test_a_probable_slip_of_am_and_pm_is_left_out(cell, code):
 
 def test_long_meetings_and_explicit_night_meetings_get_a_note():
     found = read("Time", "Sa 8:00-16:00", "Sa 8:00-16:05", "Sa 8am-6pm", "MO 03:30-04:50")
-    assert len(found.wishes) == 4
+    assert len(found.requests) == 4
     assert [(note.code, note.lines) for note in found.notes] == [("long_meeting", (3, 4)), ("early_meeting", (5,))]
 
 
@@ -247,4 +247,4 @@ def test_a_section_that_became_a_date_is_reported():
 
 def test_a_repeated_lecture_counts_once_however_its_times_are_spelled():
     found = read("Day;Time;Room", "=Art;Thursday;3pm - 5pm;A", "=Art;THU;15:00-17:00;A", "=Art;Thu;15:00-17:00;B")
-    assert [wish.line for wish in found.wishes] == [2, 4]
+    assert [wish.line for wish in found.requests] == [2, 4]

@@ -23,7 +23,7 @@ def send():
     def send(*rows):
         data = "\n".join(("Course;Group;Hours", *rows)).encode()
         inventory = driver.machine.inventory
-        requests = with_known_spellings(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).wishes, inventory, TERM)
+        requests = with_known_spellings(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, inventory, TERM)
         for one in requests:
             program_id = programs.setdefault(one.program, len(programs) + 1)
             driver.do(Reserve(one.transaction_id, 1, "Artes", program_id, one.program, TERM, 1, 0, fit=one.fit))

@@ -20,7 +20,7 @@ def read(text: str, **options: Any) -> RequestImport:
 
 def sections(found: RequestImport) -> list[tuple[str, str, str]]:
     """Program, group and hours of each request."""
-    fits = [(wish.program, wish.fit or ANY) for wish in found.wishes]
+    fits = [(wish.program, wish.fit or ANY) for wish in found.requests]
     return [(program, fit.group, ", ".join(hour_texts(fit.hours))) for program, fit in fits]
 
 
@@ -46,11 +46,11 @@ def test_hours_stand_in_one_column_or_several(text: str) -> None:
 def test_columns_that_name_a_course_are_joined_and_rooms_of_earlier_are_passed_over() -> None:
     for titles in ("subject,number", "dept,number", "Subject,Catalog Nbr", "Subj,Crse"):
         found = read(f"{titles},section,seats,room,when\nCS,101,A,45,B-201,MWF 9-10\n")
-        [wish] = found.wishes
+        [wish] = found.requests
         assert (wish.program, wish.classrooms, (wish.fit or ANY).seats) == ("CS 101", 1, 45)
-    assert read("course,code,dept,when\nIntro,CS101,Mathematics,MWF 9-10\n").wishes[0].program == "CS101 Intro"
+    assert read("course,code,dept,when\nIntro,CS101,Mathematics,MWF 9-10\n").requests[0].program == "CS101 Intro"
     rooms = "Programa;Grupo;Salones;Horario\nFísica;01;{};Lu 8-10\n"
-    assert [read(rooms.format(cell)).wishes[0].classrooms for cell in ("2", "B-201", "201")] == [2, 1, 1]
+    assert [read(rooms.format(cell)).requests[0].classrooms for cell in ("2", "B-201", "201")] == [2, 1, 1]
 
 
 def test_a_shift_names_the_group_only_if_no_column_does_better() -> None:
@@ -66,9 +66,9 @@ def test_a_group_has_one_room_for_all_its_hours() -> None:
     assert sections(found) == [("Física", "01", "MO 08:00-10:00, WE 08:00-10:00"), ("Física", "02", "MO 08:00-10:00")]
     assert [str(note) for note in found.notes] == ["line 5: duplicate of an earlier row: counted once"]
     assert list(found.typed.values()) == ["Mi 8-10; Lu 8-10", "Lu 8-10"]
-    assert len(read(text, apart=True).wishes) == 3
+    assert len(read(text, apart=True).requests) == 3
     ungrouped = read("Programa;Cupo;Horario\nFísica;40;Lu 8-10\nFísica;40;Lu 8-10\n", apart=True)
-    assert len({wish.transaction_id for wish in ungrouped.wishes}) == 2
+    assert len({wish.transaction_id for wish in ungrouped.requests}) == 2
 
 
 def test_unclear_rows_are_left_out_with_their_whole_group() -> None:
@@ -80,19 +80,19 @@ def test_unclear_rows_are_left_out_with_their_whole_group() -> None:
         (2, "Lu 8-10", ["unclear_group"]), (4, "Ma 1-3", ["at_night"]), (5, "Lu 8-10", ["bad_number"]),
     ]  # fmt: skip
     assert found.problems == []
-    assert len(read(text, apart=True).wishes) == 2
+    assert len(read(text, apart=True).requests) == 2
 
 
 def test_rows_without_hours_get_no_room() -> None:
     found = read("Programa;Grupo;Horario\nFísica;01;Lu 8-10\nArte;01;TBA\nCanto;01;\n")
-    assert len(found.wishes) == 1
+    assert len(found.requests) == 1
     assert [str(note) for note in found.notes] == ["lines 3 and 4: skipped: no meeting times"]
 
 
 def test_columns_that_do_not_say_when_are_passed_over_as_before() -> None:
-    plain = read("Programa;Salones;Cupo\nFísica;2;40\n").wishes
+    plain = read("Programa;Salones;Cupo\nFísica;2;40\n").requests
     for column, cell in (("Horas", "4"), ("Horario", "Diurno"), ("Grupo", "01"), ("Observaciones", "desde las 8:00")):
-        assert read(f"Programa;Salones;Cupo;{column}\nFísica;2;40;{cell}\n").wishes == plain
+        assert read(f"Programa;Salones;Cupo;{column}\nFísica;2;40;{cell}\n").requests == plain
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_hours_in_a_column_with_another_title_do_not_take_a_room_all_week(cells:
     with pytest.raises(InvalidImportFile, match="column Franja contains times") as invalid:
         read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n")
     assert invalid.value.columns == f"program,seats,{columns}"
-    assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").wishes[0].classrooms == 1
+    assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").requests[0].classrooms == 1
 
 
 def test_a_list_without_a_header_is_told_how_its_columns_could_be_named() -> None:
@@ -117,7 +117,7 @@ def test_a_list_without_a_header_is_told_how_its_columns_could_be_named() -> Non
         with pytest.raises(InvalidImportFile) as invalid:
             read(text)
         assert invalid.value.columns == columns
-        assert len(read(text, columns=columns).wishes) == 2
+        assert len(read(text, columns=columns).requests) == 2
 
 
 def test_hours_of_which_a_spreadsheet_made_a_date_are_named() -> None:
@@ -135,7 +135,7 @@ def test_hours_of_which_a_spreadsheet_made_a_date_are_named() -> None:
 
 def in_weeks(found: RequestImport) -> list[tuple[str, str]]:
     """Hours and weeks of each request."""
-    fits = [wish.fit or ANY for wish in found.wishes]
+    fits = [wish.fit or ANY for wish in found.requests]
     return [(", ".join(hour_texts(fit.hours)), ", ".join(week_texts(fit.weeks))) for fit in fits]
 
 

@@ -82,7 +82,7 @@ def test_an_error_cell_is_named_in_any_column_that_is_used():
 
     rows = [["Course", "Students", "Hours", "Needs", "Teacher"], *([name, 30, "Mo 8-10"] for name in "ABCD")]
     found = read_file(workbook(rows, change=change))
-    assert [wish.program for wish in found.wishes] == ["D"]
+    assert [wish.program for wish in found.requests] == ["D"]
     assert [row.why[0].about for row in found.left_out] == [
         ("seats", "#N/A", "B2"), ("hours", "#REF!", "C3"), ("needs", "#VALUE!", "D4")
     ]  # fmt: skip
@@ -118,7 +118,7 @@ def test_missing_enrollments_get_one_note():
 @pytest.mark.parametrize("written", ["1,200", "1.200", "1 200", "1\u202f200", "1'200"])
 def test_seats_may_have_a_thousands_separator(written):
     assert [room.seats for room in read_rooms(f"Room;Seats\nA;{written}\nB;40\n".encode()).rooms] == [1200, 40]
-    assert read(f"Course;Students\nA;{written}\n").wishes[0].fit.seats == 1200
+    assert read(f"Course;Students\nA;{written}\n").requests[0].fit.seats == 1200
 
 
 def test_decimals_are_not_taken_for_thousands():
@@ -130,7 +130,7 @@ def test_decimals_are_not_taken_for_thousands():
 def test_joiners_are_kept_in_words_and_other_invisible_characters_are_dropped():
     persian, malayalam = "برنامه\u200cنویسی", "അവന്\u200d"
     written = [persian, malayalam, "Algebra\u200b", "\u200fBio\u00adlogy\u200d"]
-    names = [wish.program for wish in read("Course;Seats\n" + "".join(f"{name};5\n" for name in written)).wishes]
+    names = [wish.program for wish in read("Course;Seats\n" + "".join(f"{name};5\n" for name in written)).requests]
     assert names == [persian, malayalam, "Algebra", "Biology"]
     assert all(map(is_name, names))
     assert not any(map(is_name, ["a\u200cb", f"\u200c{persian}", "ب\u200c\u200cن", "ب \u200cن"]))
@@ -170,6 +170,6 @@ def test_exported_allocations_request_the_same_numbers_of_rooms(hours):
         ("Released", "e", ["102"], [], [], 1_800_000_000_000_000, hours, []),
     ])  # fmt: skip
     found = read(file.getvalue())
-    assert [wish[3:6] for wish in found.wishes] == [("A", 2, 2), ("B", 1, 0), ("C", 0, 1), ("D", 2, 0)]
+    assert [wish[3:6] for wish in found.requests] == [("A", 2, 2), ("B", 1, 0), ("C", 0, 1), ("D", 2, 0)]
     assert notes(found, "one_room") == [(4,)]
-    assert not hours or list(week_texts(found.wishes[0].fit.weeks)) == weeks
+    assert not hours or list(week_texts(found.requests[0].fit.weeks)) == weeks

@@ -15,7 +15,7 @@ FACULTIES = {1: "Ingeniería", 2: "Ciencias"}
 
 
 def programs(found):
-    return [wish.program for wish in found.wishes]
+    return [wish.program for wish in found.requests]
 
 
 @pytest.mark.parametrize("titles", ["Subj,#", "Subject,No.", "Dept,Num", "Subject,Course ID", "Subj,Cat #"])
@@ -36,8 +36,8 @@ def test_row_numbers_are_not_part_of_the_course(text):
 def test_registration_numbers_decide_which_rows_belong_together():
     found = read("CRN,Title,Hours\n901,Art,Mo 8-9\n902,Art,Tu 8-9\n901,Art,We 8-9\n")
     assert [hours for *_, hours in sections(found)] == ["MO 08:00-09:00, WE 08:00-09:00", "TU 08:00-09:00"]
-    assert len(read("CRN,Course,Sec,Hours\n901,Art,A,Mo 8-9\n902,Art,A,Tu 8-9\n").wishes) == 2
-    assert found.wishes[1].transaction_id == read("Course,Hours\nArt,Tu 8-9\n").wishes[0].transaction_id
+    assert len(read("CRN,Course,Sec,Hours\n901,Art,A,Mo 8-9\n902,Art,A,Tu 8-9\n").requests) == 2
+    assert found.requests[1].transaction_id == read("Course,Hours\nArt,Tu 8-9\n").requests[0].transaction_id
 
 
 @pytest.mark.parametrize("hours", ["Tu 8-9", "Mo 8-9"])
@@ -51,13 +51,13 @@ def test_merging_rows_that_differ_in_an_unknown_column_is_reported(hours):
 @pytest.mark.parametrize("title", ["College", "Coll Code"])
 def test_a_college_is_the_faculty_only_without_a_default(title):
     data = f"Course,{title},Faculty,Hours\nOptics,Ciencias,Dr. Ruiz,Mo 8-9\n".encode()
-    assert read_requests(data, "T", FACULTIES).wishes[0].faculty_id == 2
-    assert read_requests(data, "T", FACULTIES, faculty_id=1).wishes[0].faculty_id == 1
+    assert read_requests(data, "T", FACULTIES).requests[0].faculty_id == 2
+    assert read_requests(data, "T", FACULTIES, faculty_id=1).requests[0].faculty_id == 1
 
 
 def test_a_faculty_column_of_teachers_is_ignored():
     found = read("Course,Faculty,Sec,Hours\nArt,ABC,1,Mo 8-9\nArt,XYZ,1,Tu 8-9\n")
-    assert (len(found.wishes), notes(found, "teachers")) == (1, [()])
+    assert (len(found.requests), notes(found, "teachers")) == (1, [()])
     misspelled = read("Course,Faculty,Hours\nArt,Ingeniería,Mo 8-9\nLaw,Ingeneria,Tu 8-9\n")
     assert [row.why[0].code for row in misspelled.left_out] == ["bad_faculty"]
 
@@ -103,7 +103,7 @@ def test_totals_request_nothing():
 )
 def test_a_repeated_lecture_counts_once_and_parallel_classes_do_not(title, cells, requests):
     found = read(f"{title};Course;Hours\n" + "".join(f"{cell};French;Th 8-10\n" for cell in cells))
-    assert len(found.wishes) == requests
+    assert len(found.requests) == requests
     assert notes(found, "equal" if requests == 1 else "repeated") == [(3,)]
 
 
@@ -148,7 +148,7 @@ def test_a_section_remembers_all_of_its_rows():
     north = [header, ["Art", "A", "Mo 8-9", "1-4"], ["Law", "A", "Mo 8-9"], ["Art", "A", "Mo 8-9", "5-8"]]
     south = [header, ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "Wed 8-9", "1-8"]]
     found = read_file(workbook(north, south, names="N,S"), sheets=["N", "S"])
-    assert [found.source_rows[wish.transaction_id] for wish in found.wishes] == [
+    assert [found.source_rows[wish.transaction_id] for wish in found.requests] == [
         [("N", 2), ("N", 4), ("S", 2), ("S", 3), ("S", 4)], [("N", 3)]
     ]  # fmt: skip
     assert list(read("Course;Hours\nArt;Mo 8-9\n").source_rows.values()) == [[(None, 2)]]

@@ -46,7 +46,7 @@ class SectionImport(NamedTuple):
         parsed = await run_in_threadpool(parse_list, self.rows, self.term, faculties, details)
         previews: list[ListPreview] = []
         results: Mapping[str, Res] = {}
-        if parsed.found.wishes:
+        if parsed.found.requests:
             by_faculty = operator_of(self.call.person) is None
             options = ImportOptions(again=True, replaces=not self.keeps, by_faculty=by_faculty)
             job = ImportJob("", self.term, parsed.found, options)

@@ -48,7 +48,7 @@ class SectionList(Input):
 class ParsedList(NamedTuple):
     """The requests of a section list. The mappings are by row index.
 
-    - `request_of`: the index of a row's request in `found.wishes`
+    - `request_of`: the index of a row's request in `found.requests`
     - `unclear`: why a row has no request
     - `notes`: warnings about a row
     """
@@ -76,7 +76,7 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
         return ParsedList(RequestImport((), (), (), ()), {}, dict(enumerate(reasons)), {})
     request_of = {
         source.line - 1: index
-        for index, wish in enumerate(found.wishes) for source in found.source_rows[wish.transaction_id]
+        for index, wish in enumerate(found.requests) for source in found.source_rows[wish.transaction_id]
     }  # fmt: skip
     unclear = {one.row.line - 1: "; ".join(map(_text, one.why)) for one in found.left_out}
     notes = defaultdict[int, list[str]](list)

@@ -87,14 +87,14 @@ class ImportJob:
     @property
     def wishes(self) -> Sequence[ImportedRequest]:
         """The requests in file order."""
-        return self.found.wishes if self.preview is None else self.preview.wishes
+        return self.found.requests if self.preview is None else self.preview.wishes
 
     @property
     def is_sending(self) -> bool:
         """Whether sending has begun and has neither finished nor stopped."""
         if self.sending is None or self.sending.is_halted or self.trouble:
             return False
-        return len(self.sending.results) < len(self.found.wishes)
+        return len(self.sending.results) < len(self.found.requests)
 
     def combine_cross_listed(self, combines: bool) -> None:
         """Combine the file's cross-listed sections, or separate them again. Refresh the preview afterwards."""
@@ -132,7 +132,7 @@ class ImportJob:
     def _follow_child(self, config: ClusterConfig, earlier: ListPreview | None) -> None:
         preview = child = None
         try:
-            wishes = self.found.wishes if earlier is None else earlier.wishes
+            wishes = self.found.requests if earlier is None else earlier.wishes
             dry_run = partial(_dry_run, config, wishes, self.term, self.options, earlier)
             child = SubprocessIterator(place_of(logs_here(config)), dry_run, afresh=True)
             while isinstance(item := next(child), PlanningProgress):
@@ -150,7 +150,7 @@ class ImportJob:
     @property
     def exceeded(self) -> ExceededLimit | None:
         """The limit that the import would exceed. If there is one, nothing may be sent."""
-        return exceeded_limit(self.found.wishes, self.trials)
+        return exceeded_limit(self.found.requests, self.trials)
 
 
 def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:

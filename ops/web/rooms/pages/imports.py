@@ -171,7 +171,7 @@ def section_rows(
     unassigned = listed.preview.unassigned if listed.preview else {}
     calendar = listed.preview.calendar if listed.preview else None
     numbers = follower.requests.with_ids(wish.transaction_id for wish in listed.wishes)
-    for index, (asked, wish, trial) in enumerate(zip(found.wishes, listed.wishes, trials, strict=True)):
+    for index, (asked, wish, trial) in enumerate(zip(found.requests, listed.wishes, trials, strict=True)):
         result: Result | Res | None = trial.result if trial and not sending else None
         is_known = trial is not None and trial.is_known and not sending
         if sending:
@@ -306,7 +306,7 @@ def routes(
 
     async def show(request: Request, listed: ImportJob) -> Response:
         listed.options = listed.options._replace(by_faculty=operator_of(person_of(request)) is None)
-        if listed.found.wishes and not listed.found.problems:
+        if listed.found.requests and not listed.found.problems:
             await listed.refresh(config, _patience_s(listed))
         return RedirectResponse(f"{PATH}/{uploads.keep(listed)}", 303)
 
@@ -334,7 +334,7 @@ def routes(
         if listed is None:
             raise HTTPException(404, say("lists.gone"))
         faculties, is_operator = config.faculty_names(), operator_of(person_of(request)) is not None
-        if listed.unknown and not listed.found.wishes:
+        if listed.unknown and not listed.found.requests:
             return page(request, "rooms/unknown_faculties.html", listed=listed, is_operator=is_operator)
         if not listed.found.has_hours:
             await listed.wait_for_preview()

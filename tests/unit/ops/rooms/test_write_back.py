@@ -32,9 +32,9 @@ def imported(campus, data, faculty_id=1, **options):
     """Send the requests of a file, and return their transaction ids."""
     data = data.encode() if isinstance(data, str) else data
     found = read_requests(data, TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
-    for row in found.wishes:
+    for row in found.requests:
         send(campus, row.transaction_id, row.program, row.fit, row.faculty_id, row.classrooms)
-    return [row.transaction_id for row in found.wishes]
+    return [row.transaction_id for row in found.requests]
 
 
 def send(campus, transaction_id, program, fit, faculty_id=1, classrooms=1):
@@ -150,7 +150,7 @@ def test_room_names_are_not_formulas_and_may_need_another_encoding():
     copy = copy_of(campus, data)
     assert copy.converted_to == "utf-8"
     assert copy.data.decode("utf-8-sig").endswith("Física,01,30,Mo 8:00-10:00,'=Ł1,\n")
-    assert read_requests(copy.data, "next", FACULTIES, faculty_id=1).wishes[0].fit.wishes == ("=Ł1",)
+    assert read_requests(copy.data, "next", FACULTIES, faculty_id=1).requests[0].fit.wishes == ("=Ł1",)
 
 
 def test_a_workbook_keeps_its_other_parts_formulas_and_formats():

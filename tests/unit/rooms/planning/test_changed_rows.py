@@ -58,7 +58,7 @@ class Registrar:
         found = found.with_combined(found.combinable) if cross_listed else found
         *_, machine = replays(self.driver.machine, self.driver.batches)
         dry_run = ImportPreview(machine, self.driver.batches[-1].last_seq, self.driver.now_us, FACULTIES)
-        return dry_run.run(found.wishes, TERM, ImportOptions(**{"replaces": True} | options))
+        return dry_run.run(found.requests, TERM, ImportOptions(**{"replaces": True} | options))
 
     def send(self, rows, header=HEADER, *, releases=True, **options):
         """Follow a preview's steps, checking that no section is ever without a room that it had."""
@@ -205,7 +205,7 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
     ("Course,Days,Start,End,Exam Date\nArt,MW,9:00,10:00,2026-12-14", "MO 09:00-10:00,WE 09:00-10:00", 0),
 ])  # fmt: skip
 def test_exam_columns_count_only_in_a_list_of_exams(text, hours, weeks):
-    [request] = Registrar(has_dates=True).read(text).wishes
+    [request] = Registrar(has_dates=True).read(text).requests
     assert (request.fit.hours, request.fit.weeks) == (hours_of(hours.split(",")), weeks)
 
 
@@ -215,7 +215,7 @@ def test_dates_are_read_with_the_terms_calendar():
         "Course,Hours,Start date,End date\nArt,Mo 8-10,2026-08-31,2026-12-11\nLaw,Mo 8-10,2026-08-31,2026-09-11\n"
         "Bio,Sa 8-10,2026-12-19,2026-12-19"
     )
-    assert [wish.fit.weeks for wish in found.wishes] == [0, 0b11], "a range over the whole term skips breaks"
+    assert [wish.fit.weeks for wish in found.requests] == [0, 0b11], "a range over the whole term skips breaks"
     assert [row.why[0].code for row in found.left_out] == ["not_in_term"]
     with pytest.raises(InvalidImportFile, match="begins on 2026-08-31"):
         registrar.read(HEADER + "Art,A,80,Mo 8-10,", first_day=date(2026, 8, 24))
@@ -239,9 +239,9 @@ LISTED = "Course,Section,Students,Hours,Room,Taught with\n"
 def test_cross_listed_sections_are_recognized(rows, combined):
     found = Registrar().read(LISTED + rows)
     assert [(one.program, one.fit.also, one.fit.seats) for _, one in found.combinable] == combined
-    assert len(found.wishes) == len(rows.splitlines()), "combining is off unless requested"
+    assert len(found.requests) == len(rows.splitlines()), "combining is off unless requested"
     joined = found.with_combined(found.combinable)
-    assert sum(len(joined.source_rows[wish.transaction_id]) for wish in joined.wishes) == len(found.wishes)
+    assert sum(len(joined.source_rows[wish.transaction_id]) for wish in joined.requests) == len(found.requests)
 
 
 def test_an_enrollment_below_the_sum_is_explained():
@@ -262,7 +262,7 @@ def test_combined_sections_without_a_room_stay_combined():
     registrar, rows = Registrar(), "Art,A,45,Mo 8-10,,Law B\nLaw,B,20,Mo 8-10,,"
     registrar.send("Bio,A,80,Mo 8-10,")
     assert not registrar.send(rows, LISTED, cross_listed=True).assigned
-    assert [(wish.program, wish.fit.also) for wish in registrar.read(LISTED + rows).wishes] == [("Art", ("Law B",))]
+    assert [(wish.program, wish.fit.also) for wish in registrar.read(LISTED + rows).requests] == [("Art", ("Law B",))]
 
 
 def test_separate_sections_are_combined_and_split_without_losing_a_room():
