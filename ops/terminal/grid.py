@@ -34,11 +34,12 @@ def print_wrapped(columns: Sequence[str], cells: Cells, width: int) -> None:
     for column in zip(columns, *cells, strict=True):
         longest_word = max((width_of(word) for cell in set(column) for word in cell.split()), default=1)
         minimums.append(min(longest_word, WORD_WIDTH_MAX))
-    gap = GAP if line_width(minimums) <= width else 1
+    is_long = [natural > WORD_WIDTH_MAX for natural in widths]
+    comfortable = [minimums[index] if is_long[index] else natural for index, natural in enumerate(widths)]
+    gap = GAP if line_width(comfortable) <= width else 1
     if line_width(minimums, gap) > width:
         print_records(columns, cells)
         return
-    is_long = [natural > WORD_WIDTH_MAX for natural in widths]
     while line_width(widths, gap) > width:
         shrinkable = [index for index, minimum in enumerate(minimums) if widths[index] > minimum]
         widths[max(shrinkable, key=lambda index: (is_long[index], widths[index]))] -= 1
