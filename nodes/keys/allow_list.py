@@ -34,8 +34,8 @@ _MISSING = _FileVersion(0, 0, 0)
 class _AllowListEntry(NamedTuple):
     """The cached result of reading one version of a file: its keys, or an error message."""
 
-    stamp: _FileVersion
-    found: PublicKeys | str
+    version: _FileVersion
+    result: PublicKeys | str
 
 
 class AllowList:
@@ -47,10 +47,19 @@ class AllowList:
     - While other users can modify the directory, changes in it are ignored (nodes.keys.file_permissions).
     """
 
-    __slots__ = ("_by_curve", "_by_principal", "_directory", "_entries", "_keys", "_newest", "problems", "revoked")
+    __slots__ = (
+        "_by_curve",
+        "_by_principal",
+        "_directory",
+        "_entries",
+        "_keys_directory",
+        "_newest",
+        "problems",
+        "revoked",
+    )
 
     def __init__(self, directory: Path) -> None:
-        self._keys = directory
+        self._keys_directory = directory
         self._directory = allowed_directory(directory)
         self._entries: Mapping[str, _AllowListEntry] = {}
         self._by_curve: Mapping[bytes, PublicKeys] = {}
@@ -68,9 +77,9 @@ class AllowList:
         Without changes, this costs one `stat` per file. Errors are recorded in `problems`, never raised.
         """
         try:
-            owners = owners_of(self._keys)
-            refuse_untrusted(self._keys, owners)
-            self._entries = {name: self._entry(name, stamp, owners) for name, stamp in self._stamps()}
+            owners = owners_of(self._keys_directory)
+            refuse_untrusted(self._keys_directory, owners)
+            self._entries = {name: self._entry(name, version, owners) for name, version in self._file_versions()}
         except KeysUntrusted as error:
             self.problems = (f"{error}; changes to the allow-list are ignored until then",)
             return False
@@ -81,13 +90,13 @@ class AllowList:
         except OSError as error:  # for example EMFILE: a connection flood must not revoke all keys
             self.problems = (f"{self._directory}: {error.strerror or error}; keeping the previously loaded keys",)
             return False
-        found = [entry.found for entry in self._entries.values()]
-        keys = [item for item in found if isinstance(item, PublicKeys)]
-        return self._replace_keys(keys, [item for item in found if isinstance(item, str)])
+        results = [entry.result for entry in self._entries.values()]
+        keys = [item for item in results if isinstance(item, PublicKeys)]
+        return self._replace_keys(keys, [item for item in results if isinstance(item, str)])
 
-    def _deny_all(self, why: str) -> bool:
+    def _deny_all(self, reason: str) -> bool:
         self._entries = {}
-        return self._replace_keys((), [f"{why}; no keys are allowed"])
+        return self._replace_keys((), [f"{reason}; no keys are allowed"])
 
     def principal_of(self, curve: bytes) -> Principal | None:
         """Return the principal of a Z85-encoded CURVE key, or None if the key is not allowed."""
@@ -106,19 +115,19 @@ class AllowList:
         """Return whether the principal has an allowed key with this fingerprint."""
         return fingerprint in self._by_principal.get(principal, {})
 
-    def _stamps(self) -> list[tuple[str, _FileVersion]]:
+    def _file_versions(self) -> list[tuple[str, _FileVersion]]:
         with os.scandir(self._directory) as entries:
-            found = list(islice(entries, ALLOWED_FILES_MAX + 1))
-        if len(found) > ALLOWED_FILES_MAX:
+            files = list(islice(entries, ALLOWED_FILES_MAX + 1))
+        if len(files) > ALLOWED_FILES_MAX:
             raise KeysError(f"{self._directory} holds more than {ALLOWED_FILES_MAX} files")
-        return sorted((entry.name, _stamp(entry)) for entry in found if not entry.name.startswith("."))
+        return sorted((entry.name, _file_version(entry)) for entry in files if not entry.name.startswith("."))
 
-    def _entry(self, name: str, stamp: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
+    def _entry(self, name: str, version: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
         """Return an allow-list file's keys or error, rereading it only if it changed or was invalid before."""
-        before = self._entries.get(name)
-        if before is not None and before.stamp == stamp and isinstance(before.found, PublicKeys):
-            return before
-        return _AllowListEntry(stamp, _load_or_error(self._directory / name, owners))
+        cached = self._entries.get(name)
+        if cached is not None and cached.version == version and isinstance(cached.result, PublicKeys):
+            return cached
+        return _AllowListEntry(version, _load_or_error(self._directory / name, owners))
 
     def _replace_keys(self, keys: Iterable[PublicKeys], problems: list[str]) -> bool:
         holders: dict[bytes, list[PublicKeys]] = {}
@@ -146,7 +155,7 @@ class AllowList:
         return True
 
 
-def _stamp(entry: os.DirEntry[str]) -> _FileVersion:
+def _file_version(entry: os.DirEntry[str]) -> _FileVersion:
     try:
         status = entry.stat()
     except OSError:

@@ -16,7 +16,7 @@ CHECK_US: Final = 250_000
 WHOLE_CHECK_S: Final = 2.0
 """Interval between checks of every file while the directory itself is unchanged."""
 
-AGAIN_S: Final = 0.1
+RECHECK_S: Final = 0.1
 """Delay before all files are rechecked after a change.
 
 Changes made within a few milliseconds of each other can get the same timestamp from the kernel.
@@ -55,7 +55,7 @@ class AllowListWatcher:
             self.revocations += self.allow_list.revoked
             logger().info("keys changed", allowed=len(self.allow_list.all()))
         self._log_problems()
-        self._next_check_s = now_s + (WHOLE_CHECK_S if is_unchanged else AGAIN_S)
+        self._next_check_s = now_s + (WHOLE_CHECK_S if is_unchanged else RECHECK_S)
 
     def _log_problems(self) -> None:
         """Log each problem with the allow-list's files once, when it first appears."""

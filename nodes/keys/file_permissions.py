@@ -31,8 +31,8 @@ class KeysUntrusted(KeysError):
 
 def owners_of(directory: Path) -> Collection[int]:
     """Return the user ids that may own files in the key directory. Raises OSError."""
-    own = os.geteuid()
-    return {0, own} if own else {0, directory.stat().st_uid}
+    uid = os.geteuid()
+    return {0, uid} if uid else {0, directory.stat().st_uid}
 
 
 def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int]) -> None:

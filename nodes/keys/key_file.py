@@ -43,9 +43,9 @@ class KeysDamaged(KeysError):
     """A key file does not contain valid keys."""
 
 
-def malformed(path: Path, why: str) -> KeysDamaged:
+def malformed(path: Path, reason: str) -> KeysDamaged:
     """Return the exception for an invalid key file."""
-    return KeysDamaged(f"{path} is not a valid key file: {why}")
+    return KeysDamaged(f"{path} is not a valid key file: {reason}")
 
 
 def refuse_exposed(path: Path, status: os.stat_result) -> None:
@@ -174,11 +174,11 @@ def make_mark(path: Path) -> None:
     flush_directory(path.parent)
 
 
-def give_to_owner_of(directory: Path, made: int) -> None:
-    """If running as root, assign the open file `made` to the owner of `directory`. Raises OSError."""
+def give_to_owner_of(directory: Path, descriptor: int) -> None:
+    """If running as root, assign the open file `descriptor` to the owner of `directory`. Raises OSError."""
     if os.geteuid() == 0:
         owner = directory.stat()
-        os.chown(made, owner.st_uid, owner.st_gid)
+        os.chown(descriptor, owner.st_uid, owner.st_gid)
 
 
 def flush_directory(path: Path) -> None:

@@ -85,7 +85,7 @@ def make_missing(directory: Path, owners: Collection[Principal]) -> None:
     with changing(directory):
         allowed = AllowList(directory)
         for owner in _without_keys(directory, owners):
-            _make(directory, owner, allowed)
+            _create_keys(directory, owner, allowed)
 
 
 def not_let_in(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
@@ -104,7 +104,7 @@ def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
         if has_secret(directory, owner):
             path = secret_path(directory, owner)
             raise KeysError(f"{owner} already has keys in {path}; use `aulario keys rotate` to replace them")
-        return _make(directory, owner, AllowList(directory), let_in=let_in)
+        return _create_keys(directory, owner, AllowList(directory), let_in=let_in)
 
 
 def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRotation:
@@ -114,7 +114,7 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
     """
     with changing(directory):
         former = _current_fingerprint(directory, owner)
-        public = _make(directory, owner, AllowList(directory))
+        public = _create_keys(directory, owner, AllowList(directory))
         ended = () if keep_old or former is None else remove_allowed(directory, owner, former)
         others = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
         return KeyRotation(public, former, ended, others)
@@ -148,10 +148,10 @@ def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = Non
 
 
 def _without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
-    known = {name for name, _ in allowed_files(directory)}
+    allowed_names = {name for name, _ in allowed_files(directory)}
     unique = dict.fromkeys(owners)
-    without = [owner for owner in unique if file_name(owner) not in known and not has_secret(directory, owner)]
-    return [owner for owner in without if not has_revoked(directory, owner)]
+    missing = [owner for owner in unique if file_name(owner) not in allowed_names and not has_secret(directory, owner)]
+    return [owner for owner in missing if not has_revoked(directory, owner)]
 
 
 def _allowed_fingerprints(directory: Path, owner: Principal) -> tuple[str, ...]:
@@ -170,7 +170,7 @@ def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
         return legible_fingerprint(directory, owner) or (candidates[0] if len(candidates) == 1 else None)
 
 
-def _make(directory: Path, owner: Principal, allowed: AllowList, *, let_in: bool = True) -> PublicKeys:
+def _create_keys(directory: Path, owner: Principal, allowed: AllowList, *, let_in: bool = True) -> PublicKeys:
     keys = new_keys(owner, _created_after(allowed.newest(owner)))
     if not let_in:
         save_public(directory, keys.public)

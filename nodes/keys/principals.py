@@ -76,13 +76,13 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
     If `kinds` is None, accept any kind that an application could define, as key files require.
     """
     kind, colon, name = text.partition(":")
-    known = (kinds or _BUILT_IN).get(kind)
-    if known is None and kinds is None and kind.isascii() and kind.isalpha() and kind.islower():
-        known = PrincipalKind(_is_any_name, f"{kind}:NAME")
-    if known is None:
+    principal_kind = (kinds or _BUILT_IN).get(kind)
+    if principal_kind is None and kinds is None and kind.isascii() and kind.isalpha() and kind.islower():
+        principal_kind = PrincipalKind(_is_any_name, f"{kind}:NAME")
+    if principal_kind is None:
         raise ValueError(f"{text!r} is not a principal: it must start with one of {', '.join(kinds or _BUILT_IN)}")
-    if bool(colon) != bool(name) or not known.is_name(name):
-        raise ValueError(f"{text!r} is not a principal: expected {known.form}")
+    if bool(colon) != bool(name) or not principal_kind.is_name(name):
+        raise ValueError(f"{text!r} is not a principal: expected {principal_kind.form}")
     return Principal(kind, name)
 
 

@@ -46,7 +46,7 @@ FINGERPRINT_CHARS: Final = 16
 CREATED_FORMAT: Final = "%Y-%m-%dT%H:%M:%SZ"
 """The format of a key's `created` time, in UTC. It sorts chronologically."""
 
-SIGNS: Final = "server"
+SIGNING_KIND: Final = "server"
 """The kind of principal that has a signing key."""
 
 _PUBLIC_NAME: Final = re.compile(rf"([^.].*)\.([0-9a-f]{{{FINGERPRINT_CHARS}}})\.toml")
@@ -93,7 +93,9 @@ class SecretKeys(NamedTuple):
     def public(self) -> PublicKeys:
         """The corresponding public keys."""
         seed = self.signing_seed
-        return PublicKeys(self.principal, self.curve_public, None if seed is None else _signing_of(seed), self.created)
+        return PublicKeys(
+            self.principal, self.curve_public, None if seed is None else _signing_public_key(seed), self.created
+        )
 
 
 def fingerprint_of(curve: bytes) -> str:
@@ -106,7 +108,7 @@ def new_keys(principal: Principal, created: str) -> SecretKeys:
     import zmq  # imported lazily: reading keys does not need it
 
     public, secret = zmq.curve_keypair()
-    seed = SecretBytes(secrets.token_bytes(ED25519_BYTES)) if principal.kind == SIGNS else None
+    seed = SecretBytes(secrets.token_bytes(ED25519_BYTES)) if principal.kind == SIGNING_KIND else None
     return SecretKeys(principal, public, SecretBytes(secret), seed, created)
 
 
@@ -161,7 +163,7 @@ def load_public(path: Path, kinds: Kinds | None = None) -> PublicKeys:
     status, data = _read_public(path)
     if status.st_mode & S_IWOTH:
         raise KeysError(f"{path} is writable by all users; run chmod o-w {path}")
-    return _public_in(path, data, kinds)
+    return _parse_public(path, data, kinds)
 
 
 def load_allowed(path: Path, owners: Collection[int]) -> PublicKeys:
@@ -171,7 +173,7 @@ def load_allowed(path: Path, owners: Collection[int]) -> PublicKeys:
     """
     status, data = _read_public(path)
     refuse_changeable(path, status, owners)
-    return _public_in(path, data)
+    return _parse_public(path, data)
 
 
 def _read_public(path: Path) -> tuple[os.stat_result, bytes]:
@@ -181,13 +183,13 @@ def _read_public(path: Path) -> tuple[os.stat_result, bytes]:
         raise KeysError(f"{path}: no such file") from None
 
 
-def _public_in(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKeys:
+def _parse_public(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKeys:
     fields = strings_in(path, data)
     if "curve_secret" in fields:
         raise KeysError(f"{path} contains a secret key, which must not be shared; use the public key file instead")
     check_names(path, fields, "curve_public", "signing_public")
     owner = principal_in(path, fields, kinds)
-    signing = ed25519_key(path, fields, "signing_public") if owner.kind == SIGNS else None
+    signing = ed25519_key(path, fields, "signing_public") if owner.kind == SIGNING_KIND else None
     return PublicKeys(owner, z85_key(path, fields, "curve_public"), signing, fields["created"])
 
 
@@ -196,8 +198,8 @@ def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
 
     The last of `keys` is expected only for servers.
     """
-    signs = fields.get("principal", "").startswith(f"{SIGNS}:")
-    expected = {"principal", "created", *(keys if signs else keys[:-1])}
+    has_signing_key = fields.get("principal", "").startswith(f"{SIGNING_KIND}:")
+    expected = {"principal", "created", *(keys if has_signing_key else keys[:-1])}
     if fields.keys() != expected:
         raise malformed(path, f"it must have {', '.join(sorted(expected))} and nothing else")
 
@@ -214,7 +216,7 @@ def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = No
     raise malformed(path, "created must be a time such as 2026-01-31T12:00:00Z")
 
 
-def _signing_of(seed: bytes) -> bytes:
+def _signing_public_key(seed: bytes) -> bytes:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # lazy: only for server keys
 
     return Ed25519PrivateKey.from_private_bytes(seed).public_key().public_bytes_raw()

@@ -34,7 +34,7 @@ from nodes.keys.key_file import (
 )
 from nodes.keys.principals import Kinds, Principal
 from nodes.keys.public_keys import (
-    SIGNS,
+    SIGNING_KIND,
     PublicKeys,
     SecretBytes,
     SecretKeys,
@@ -86,7 +86,7 @@ def load_secret(directory: Path, principal: Principal) -> SecretKeys:
         refuse_exposed(path, path.stat())
         refuse_untrusted(directory, owners_of(directory))
     except FileNotFoundError:
-        raise _missing(directory, principal) from None
+        raise _missing_key_error(directory, principal) from None
     except OSError as error:
         raise KeysError(f"{error.filename or path}: {error.strerror or error}") from None
     return _load_current(directory, principal, private=True)
@@ -116,7 +116,7 @@ def secret_state(directory: Path, principal: Principal) -> State:
     Which of the two files is in effect also depends on the allow-list.
     """
     path = secret_path(directory, principal)
-    return _stamp(path), _stamp(_staged(path))
+    return _file_version(path), _file_version(_staged_path(path))
 
 
 def has_secret(directory: Path, principal: Principal) -> bool:
@@ -165,12 +165,12 @@ def _load_current(directory: Path, principal: Principal, *, private: bool) -> Se
     staged = _allowed_staged(directory, path)
     if staged is not None and staged.keys.principal == principal:
         if private:
-            refuse_exposed(_staged(path), staged.status)
+            refuse_exposed(_staged_path(path), staged.status)
         return staged.keys
     try:
         status, data = read(path)
     except FileNotFoundError:
-        raise _missing(directory, principal) from None
+        raise _missing_key_error(directory, principal) from None
     if private:
         refuse_exposed(path, status)
     try:
@@ -189,7 +189,7 @@ def _secret_fields(path: Path, data: bytes) -> SecretKeys:
     public, secret = z85_key(path, fields, "curve_public"), z85_key(path, fields, "curve_secret")
     if zmq.curve_public(secret) != public:
         raise malformed(path, "curve_public does not match curve_secret")
-    seed = SecretBytes(ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNS else None
+    seed = SecretBytes(ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNING_KIND else None
     return SecretKeys(owner, public, SecretBytes(secret), seed, fields["created"])
 
 
@@ -197,14 +197,14 @@ def _repair_hint(principal: Principal) -> str:
     return f"; restore it, or create new keys: aulario keys rotate '{principal}'"
 
 
-def _missing(directory: Path, principal: Principal) -> KeysError:
+def _missing_key_error(directory: Path, principal: Principal) -> KeysError:
     path = secret_path(directory, principal)
     return KeysError(
         f"{path} is missing; copy it from the host where it was created, or run `aulario keys new '{principal}'`"
     )
 
 
-def _stamp(path: Path) -> tuple[int, int] | None:
+def _file_version(path: Path) -> tuple[int, int] | None:
     try:
         status = path.stat()
     except OSError:
@@ -222,7 +222,7 @@ def save_secret(directory: Path, keys: SecretKeys) -> None:
 
 def stage_secret(directory: Path, keys: SecretKeys) -> None:
     """Store secret keys that take effect as soon as their public key is allowed. Raises OSError."""
-    _store(_staged(secret_path(directory, keys.principal)), keys)
+    _store(_staged_path(secret_path(directory, keys.principal)), keys)
 
 
 def settle_secret(directory: Path, principal: Principal) -> None:
@@ -231,7 +231,7 @@ def settle_secret(directory: Path, principal: Principal) -> None:
     Staged keys replace the current ones if their public key is allowed, and are deleted otherwise. Raises OSError.
     """
     path = secret_path(directory, principal)
-    staged = _staged(path)
+    staged = _staged_path(path)
     if _allowed_staged(directory, path) is not None:
         staged.replace(path)
     else:
@@ -259,7 +259,7 @@ def _store(path: Path, keys: SecretKeys) -> None:
 
 
 @lru_cache(maxsize=256)
-def _staged(path: Path) -> Path:
+def _staged_path(path: Path) -> Path:
     """Return the path where replacement keys wait until they are allowed.
 
     It cannot collide with a key file, because no principal's name starts with a dot.
@@ -275,7 +275,7 @@ class _StagedKeys(NamedTuple):
 def _allowed_staged(directory: Path, path: Path) -> _StagedKeys | None:
     """Return the pending replacement for a secret key file if its public key is allowed, otherwise None."""
     with suppress(FileNotFoundError, KeysError):
-        status, data = read(_staged(path))
+        status, data = read(_staged_path(path))
         keys = _secret_fields(path, data)
         if (allowed_directory(directory) / public_name(keys.public)).exists():
             return _StagedKeys(status, keys)

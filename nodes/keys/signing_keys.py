@@ -20,10 +20,10 @@ class SigningKeys:
 
     def __init__(self, directory: Path, own: str | None = None) -> None:
         self._directory = directory
-        self._own = own
+        self._server_name = own
         self._allow_list = AllowList(directory)
         self._public = self._public_keys()
-        self._seen = self._state()
+        self._secret_state = self._state()
         self.seed = self._load()
 
     def of(self, node: str) -> tuple[bytes, ...]:
@@ -36,27 +36,27 @@ class SigningKeys:
         if is_changed:
             self._public = self._public_keys()
         state = self._state()
-        if state == self._seen and not is_changed:
+        if state == self._secret_state and not is_changed:
             return False
-        self._seen = state
+        self._secret_state = state
         before, self.seed = self.seed, self._load()
         return self.seed != before
 
     def _public_keys(self) -> dict[str, tuple[bytes, ...]]:
-        found: dict[str, tuple[bytes, ...]] = {}
+        keys_by_server: dict[str, tuple[bytes, ...]] = {}
         for public in self._allow_list.all():
             if public.signing is not None:
-                found[public.principal.name] = (*found.get(public.principal.name, ()), public.signing)
-        return found
+                keys_by_server[public.principal.name] = (*keys_by_server.get(public.principal.name, ()), public.signing)
+        return keys_by_server
 
     def _load(self) -> bytes | None:
-        if self._own is None:
+        if self._server_name is None:
             return None
         try:
-            return load_secret(self._directory, principals.server(self._own)).signing_seed
+            return load_secret(self._directory, principals.server(self._server_name)).signing_seed
         except KeysError as error:
             logger().warning("could not load the signing key; checkpoints will not be signed", why=str(error))
             return None
 
     def _state(self) -> State:
-        return () if self._own is None else secret_state(self._directory, principals.server(self._own))
+        return () if self._server_name is None else secret_state(self._directory, principals.server(self._server_name))

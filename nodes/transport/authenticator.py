@@ -75,11 +75,11 @@ class Authenticator:
         self._listeners: list[AuthenticatedListener] = []
         self._peers: dict[str, AuthenticatedPeer] = {}
         self._check_us = 0
-        self._ended: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
-        self._gate = gate or ZapHandler(loop, context)
-        self._owns_gate = gate is None
+        self._dropped: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
+        self._zap_handler = gate or ZapHandler(loop, context)
+        self._owns_zap_handler = gate is None
         if isinstance(security, CurveSecurity):
-            self._gate.ask(security.own, self._user_id_of)
+            self._zap_handler.ask(security.own, self._user_id_of)
         else:
             logger().warning("NO SECURITY: peers are not authenticated and traffic is not encrypted")
 
@@ -88,19 +88,19 @@ class Authenticator:
         """The fingerprint of this process's own key, or None if security is disabled."""
         return self.security.fingerprint if isinstance(self.security, CurveSecurity) else None
 
-    def limits_of(self, door: str) -> ConnectionLimits:
+    def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
-        return self._limits.get(door) or wanted_limits(door)
+        return self._limits.get(listener_name) or wanted_limits(listener_name)
 
-    def guards(self, door: AuthenticatedListener) -> None:
+    def guards(self, listener: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
-        self._listeners.append(door)
-        self._gate.inbound.add(door, self._ended)
+        self._listeners.append(listener)
+        self._zap_handler.inbound.add(listener, self._dropped)
 
-    def leaves(self, door: AuthenticatedListener) -> None:
+    def leaves(self, listener: AuthenticatedListener) -> None:
         """Unregister a listener that was passed to `guards`."""
-        self._gate.inbound.drop(door)
-        self._listeners.remove(door)
+        self._zap_handler.inbound.drop(listener)
+        self._listeners.remove(listener)
 
     def peer_of(self, user_id: str) -> AuthenticatedPeer:
         """Return the peer identified by a ZeroMQ User-Id, which this process assigned during authentication."""
@@ -117,13 +117,13 @@ class Authenticator:
         assert isinstance(self.security, CurveSecurity)
         return self.security.allow_list.is_allowed(peer.principal, peer.key)
 
-    def refuse(self, door: str, reason: str, *, address: str, key: str | None = None, why: str = "") -> None:
+    def refuse(self, listener_name: str, reason: str, *, address: str, key: str | None = None, why: str = "") -> None:
         """Count and log a refused connection or message."""
-        self.refusals.add(door, reason, read_clock().boot_us, address=address, key=key, why=why)
+        self.refusals.add(listener_name, reason, read_clock().boot_us, address=address, key=key, why=why)
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `tick` is next due."""
-        refusal_us = self._gate.deadline()
+        refusal_us = self._zap_handler.deadline()
         return self._check_us if refusal_us is None else min(self._check_us, refusal_us)
 
     def tick(self, now: ClockReading) -> bool:
@@ -132,13 +132,13 @@ class Authenticator:
         Return True if all sockets must be reopened, because this process's own key or the key of a peer it connects to
         was replaced.
         """
-        self._gate.tick(now)
+        self._zap_handler.tick(now)
         if now.boot_us < self._check_us:
             return False
         self._check_us = now.boot_us + CHECK_US
-        while self._ended:
-            ended = self._ended.popleft()
-            self.refuse(ended.door, OVERRUN, address=ended.address, key=ended.owner if self.is_asked else None)
+        while self._dropped:
+            dropped = self._dropped.popleft()
+            self.refuse(dropped.door, OVERRUN, address=dropped.address, key=dropped.owner if self.is_asked else None)
         if not isinstance(self.security, CurveSecurity):
             return False
         change = self.security.refresh()
@@ -149,16 +149,16 @@ class Authenticator:
 
     def close(self) -> None:
         """Release the ZAP handler unless it is shared. Call this after closing the listeners."""
-        if self._owns_gate:
-            self._gate.close()
+        if self._owns_zap_handler:
+            self._zap_handler.close()
 
     def _user_id_of(self, listener: str, credential: bytes, address: str, now: ClockReading) -> str | None:
         """Return the User-Id for a connecting peer's key, or record a refusal and return None."""
         key = fingerprint_of(credential)
         assert isinstance(self.security, CurveSecurity)
-        known = self.security.allow_list.principal_of(z85.encode(credential))
-        reason = UNKNOWN_KEY if known is None else self._refusal_reason(known, listener)
-        user_id = key if known is None else str(AuthenticatedPeer(known, key))
+        known_principal = self.security.allow_list.principal_of(z85.encode(credential))
+        reason = UNKNOWN_KEY if known_principal is None else self._refusal_reason(known_principal, listener)
+        user_id = key if known_principal is None else str(AuthenticatedPeer(known_principal, key))
         if reason is None:
             return user_id
         self.refusals.add(listener, reason, now.boot_us, address=address, key=user_id)

@@ -61,40 +61,43 @@ class TooFewDescriptors(EsError):
     code = "TOO_FEW_DESCRIPTORS"
 
 
-def wanted_limits(door: str) -> ConnectionLimits:
+def wanted_limits(listener_name: str) -> ConnectionLimits:
     """Return a listener's default limits, which apply if the open file limit is high enough."""
-    return _DEFAULT_LIMITS.get(door, _FOR_CLIENTS)
+    return _DEFAULT_LIMITS.get(listener_name, _FOR_CLIENTS)
 
 
-def connection_limits(*doors: str, principals: int = 1) -> Mapping[str, ConnectionLimits]:
+def connection_limits(*listener_names: str, principals: int = 1) -> Mapping[str, ConnectionLimits]:
     """Raise this process's soft open file limit and return the connection limits of each listener.
 
     Raises TooFewDescriptors.
     """
-    return limits_within(keep_reserve(), doors, principals)
+    return limits_within(keep_reserve(), listener_names, principals)
 
 
-def limits_within(descriptors: int, doors: Collection[str], principals: int = 1) -> Mapping[str, ConnectionLimits]:
+def limits_within(
+    descriptors: int, listener_names: Collection[str], principals: int = 1
+) -> Mapping[str, ConnectionLimits]:
     """Return the connection limits of each listener for a process that may use `descriptors` in total.
 
     If descriptors are scarce, the limits of client listeners are scaled down; listeners between nodes keep theirs. A
     process that hosts several `principals` has one set of listeners for each. Raises TooFewDescriptors.
     """
-    for_nodes = {name: wanted_limits(name) for name in doors if wanted_limits(name) == _FOR_NODES}
-    for_clients = {name: wanted_limits(name) for name in doors if name not in for_nodes}
-    left = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
+    for_nodes = {name: wanted_limits(name) for name in listener_names if wanted_limits(name) == _FOR_NODES}
+    for_clients = {name: wanted_limits(name) for name in listener_names if name not in for_nodes}
+    available = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
     wanted = sum(map(sum, for_clients.values())) * principals
-    part = min(left / wanted, 1.0) if for_clients else 1.0
-    if part < LEAST_PART or left < 0:
-        needed = descriptors - left + int(wanted * LEAST_PART) + RESERVED + 1
+    fraction = min(available / wanted, 1.0) if for_clients else 1.0
+    if fraction < LEAST_PART or available < 0:
+        needed = descriptors - available + int(wanted * LEAST_PART) + RESERVED + 1
         raise TooFewDescriptors(
             f"the open file limit is {descriptors + RESERVED}, but this process needs {needed}; raise the hard limit "
             "(`ulimit -Hn`, or LimitNOFILE in systemd)"
         )
-    if part < 1.0:
-        logger().warning("connection limits reduced because the open file limit is low", part=round(part, 3))
+    if fraction < 1.0:
+        logger().warning("connection limits reduced because the open file limit is low", part=round(fraction, 3))
     return for_nodes | {
-        name: ConnectionLimits(int(limits.peers * part), int(limits.new * part)) for name, limits in for_clients.items()
+        name: ConnectionLimits(int(limits.peers * fraction), int(limits.new * fraction))
+        for name, limits in for_clients.items()
     }
 
 

@@ -80,8 +80,8 @@ class CurveSecurity:
         self._secret_state = secret_state(directory, own)
         self._secret = load_secret(directory, own)
         self._secret_problem: str | None = None
-        self._known = known or AllowListWatcher(directory)
-        self._seen = self._known.changes, len(self._known.revocations)
+        self._watcher = known or AllowListWatcher(directory)
+        self._seen_changes = self._watcher.changes, len(self._watcher.revocations)
         self._peer_keys: dict[Principal, bytes | None] = {}
 
     @property
@@ -92,7 +92,7 @@ class CurveSecurity:
     @property
     def allow_list(self) -> AllowList:
         """The keys that may connect."""
-        return self._known.allow_list
+        return self._watcher.allow_list
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
         """Configure a socket as a CURVE server.
@@ -121,9 +121,9 @@ class CurveSecurity:
 
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
-        self._known.refresh()
-        before, self._seen = self._seen, (self._known.changes, len(self._known.revocations))
-        is_changed, revoked = self._seen[0] != before[0], frozenset(self._known.revocations[before[1] :])
+        self._watcher.refresh()
+        before, self._seen_changes = self._seen_changes, (self._watcher.changes, len(self._watcher.revocations))
+        is_changed, revoked = self._seen_changes[0] != before[0], frozenset(self._watcher.revocations[before[1] :])
         must_reopen = self._reload_secret(is_changed) or (
             is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
         )

@@ -88,8 +88,8 @@ class FairQueue(Generic[M]):
         heavy_max: int,
     ) -> None:
         self._limits = limits
-        self._carry_out = carry_out
-        self._is_void = is_void
+        self._process = carry_out
+        self._should_discard = is_void
         self._turn_max = turn_max
         self._heavy_bytes = heavy_bytes
         self._heavy_max = heavy_max
@@ -156,28 +156,28 @@ class FairQueue(Generic[M]):
         """Process at most `requests_max` queued requests. Return True if more can be processed immediately."""
         now_us = now.boot_us
         self._refusals_left = REFUSALS_MAX
-        left, before, heavy_left = self._turn_max, 0, self._heavy_allowance(now_us)
-        while self._waiting and 0 < left != before:
-            before, share = left, max(1, left // len(self._waiting))
+        budget, previous_budget, heavy_budget = self._turn_max, 0, self._heavy_allowance(now_us)
+        while self._waiting and 0 < budget != previous_budget:
+            previous_budget, share = budget, max(1, budget // len(self._waiting))
             for name, sender in list(self._waiting.items()):
                 is_heavy = sender.bytes > self._heavy_bytes
-                done = self._serve(sender, min(share, requests_max, heavy_left if is_heavy else share), now)
+                processed = self._serve(sender, min(share, requests_max, heavy_budget if is_heavy else share), now)
                 if not sender.queue:
                     del self._waiting[name]
-                if not done:
+                if not processed:
                     continue  # keep its place ahead of the senders that were served
                 if sender.queue:
                     self._waiting.move_to_end(name)
                 if is_heavy:
-                    heavy_left -= done
+                    heavy_budget -= processed
                     self._heavy_from_us = now_us + PAUSE_US
                 else:
                     sender.active_until_us = now_us + ACTIVE_US
-                left -= done
-                requests_max -= done
-                if left <= 0:
+                budget -= processed
+                requests_max -= processed
+                if budget <= 0:
                     break
-        is_cut_short = left <= 0 and bool(self._waiting)
+        is_cut_short = budget <= 0 and bool(self._waiting)
         self.next_turn_us = now_us + PAUSE_US * (not is_cut_short) if self._waiting else None
         return is_cut_short
 
@@ -190,16 +190,16 @@ class FairQueue(Generic[M]):
 
     def _serve(self, sender: _SenderState[M], requests_max: int, now: ClockReading) -> int:
         """Process one sender's requests and return their number. A message without requests counts as one."""
-        done = 0
-        while sender.queue and done < max(requests_max, 1):
+        processed = 0
+        while sender.queue and processed < max(requests_max, 1):
             message, size_bytes = sender.queue[0]
-            requests, is_finished = 0, self._is_void(message, now)
+            requests, is_finished = 0, self._should_discard(message, now)
             if not is_finished:
                 in_flight_left = self._limits.in_flight_max - sender.in_flight
-                allowed = min(requests_max - done, in_flight_left, sender.rate.available(now.boot_us))
+                allowed = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))
                 if allowed <= 0:
                     break
-                requests, is_finished = self._carry_out(message, allowed, now)
+                requests, is_finished = self._process(message, allowed, now)
                 sender.rate.take(requests)
             if is_finished:
                 sender.queue.popleft()
@@ -207,8 +207,8 @@ class FairQueue(Generic[M]):
                 self.bytes -= size_bytes
             elif not requests:
                 break
-            done += max(requests, 1)
-        return done
+            processed += max(requests, 1)
+        return processed
 
     def _sender(self, name: Hashable, now_us: int) -> _SenderState[M]:
         sender = self._senders.get(name)

@@ -54,7 +54,7 @@ class ListenerMonitor:
         self,
         context: Context,
         socket: Socket,
-        bounds: ConnectionLimiter,
+        limiter: ConnectionLimiter,
         refuse: RejectionCallback,
         on_end: Callable[[int], bool],
     ) -> None:
@@ -63,7 +63,7 @@ class ListenerMonitor:
         self._polled = [(self.events, int(zmq.POLLIN))]
         self._refuse = refuse
         self._on_connection_end = on_end
-        self._bounds = bounds
+        self._limiter = limiter
         self._open: dict[int, _AcceptedConnection] = {}
         self._evicted: set[int] = set()
         self._handshakes = 0
@@ -83,7 +83,7 @@ class ListenerMonitor:
                 self._open[value] = _AcceptedConnection(tcp_inspection.address_of(value), now.boot_us)
                 self._handshakes += 1
                 self._maybe_handshaking.add(value)
-                self._evict(self._bounds.accepted(value, now.boot_us))
+                self._evict(self._limiter.accepted(value, now.boot_us))
             elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self._end_handshake()
             elif event == zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL:
@@ -101,24 +101,24 @@ class ListenerMonitor:
         return fd in self._open or tcp_inspection.address_of(fd) != tcp_inspection.UNKNOWN_ADDRESS
 
     def _on_end(self, fd: int, now: ClockReading) -> None:
-        ended, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
-        why, self._failure_reason = self._failure_reason, None
-        self._bounds.ended(fd)
+        connection, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
+        reason, self._failure_reason = self._failure_reason, None
+        self._limiter.ended(fd)
         was_evicted, may_have_failed = fd in self._evicted, fd in self._maybe_handshaking
         self._evicted.discard(fd)
         self._maybe_handshaking.discard(fd)
-        if why is None:
-            if was_evicted or has_sent or ended is None or not may_have_failed:
+        if reason is None:
+            if was_evicted or has_sent or connection is None or not may_have_failed:
                 return
-            if now.boot_us - ended.accepted_us >= HANDSHAKE_IVL_MS * 1_000:
+            if now.boot_us - connection.accepted_us >= HANDSHAKE_IVL_MS * 1_000:
                 return
-            why = rejection_log.HANDSHAKE
-        if ended is not None and self._refused_keys[ended.host]:
-            self._refused_keys[ended.host] -= 1
-            if not self._refused_keys[ended.host]:
-                del self._refused_keys[ended.host]
+            reason = rejection_log.HANDSHAKE
+        if connection is not None and self._refused_keys[connection.host]:
+            self._refused_keys[connection.host] -= 1
+            if not self._refused_keys[connection.host]:
+                del self._refused_keys[connection.host]
         elif not was_evicted:
-            self._refuse(why, ended.address if ended is not None else tcp_inspection.UNKNOWN_ADDRESS)
+            self._refuse(reason, connection.address if connection is not None else tcp_inspection.UNKNOWN_ADDRESS)
         self._end_handshake()
 
     def _end_handshake(self) -> None:
@@ -135,7 +135,7 @@ class ListenerMonitor:
 
     def heard(self, fd: int, owner: str) -> None:
         """Record the owner (key or host) of a connection that sent a message, and close any over the limit."""
-        self._evict(self._bounds.heard(fd, owner))
+        self._evict(self._limiter.heard(fd, owner))
 
     def end(self, fd: int) -> None:
         """Close a connection if it is open.

@@ -18,7 +18,7 @@ from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor
 
-AGAIN_US: Final = 250_000
+RECONNECT_AFTER_US: Final = 250_000
 """How long to wait for libzmq to reconnect by itself."""
 
 
@@ -62,7 +62,7 @@ class Reconnector:
         """
         abandoned = [
             (socket, state) for socket, state in self._connections.items()
-            if state.lost_us is not None and now.boot_us - state.lost_us >= AGAIN_US
+            if state.lost_us is not None and now.boot_us - state.lost_us >= RECONNECT_AFTER_US
         ]  # fmt: skip
         for socket, state in abandoned:
             state.lost_us = None

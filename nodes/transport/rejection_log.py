@@ -50,13 +50,17 @@ class RejectionLog(Collector):
     `doors` names all listeners in the cluster. `counts` is keyed by (listener name, reason).
     """
 
-    def __init__(self, doors: Iterable[str]) -> None:
-        self.counts: Counter[tuple[str, str]] = Counter({(name, reason): 0 for name in doors for reason in REASONS})
+    def __init__(self, listener_names: Iterable[str]) -> None:
+        self.counts: Counter[tuple[str, str]] = Counter(
+            {(name, reason): 0 for name in listener_names for reason in REASONS}
+        )
         self._second = 0
         self._logged = 0
         self._not_logged = 0
 
-    def add(self, door: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = "") -> None:
+    def add(
+        self, listener_name: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = ""
+    ) -> None:
         """Count and log a refusal at `now_us` (µs since boot).
 
         address   the peer's address; without the port if its key was refused, and
@@ -65,7 +69,7 @@ class RejectionLog(Collector):
         key       the peer's principal and key fingerprint; only the fingerprint for an unknown key; None if there is no
                   key
         """
-        self.counts[door, reason] += 1
+        self.counts[listener_name, reason] += 1
         second = now_us // 1_000_000
         if second != self._second:
             if self._not_logged:
@@ -73,8 +77,8 @@ class RejectionLog(Collector):
             self._second, self._logged, self._not_logged = second, 0, 0
         if self._logged < LOGGED_A_SECOND_MAX:
             self._logged += 1
-            more = {"why": why} if why else {}
-            logger().warning("peer refused", socket=door, reason=reason, address=address, key=key, **more)
+            fields = {"why": why} if why else {}
+            logger().warning("peer refused", socket=listener_name, reason=reason, address=address, key=key, **fields)
         else:
             self._not_logged += 1
 

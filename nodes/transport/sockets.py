@@ -73,10 +73,7 @@ EVENTS_MAX: Final = 100_000
 # EVENT_HANDSHAKE_FAILED_PROTOCOL is left out: when libzmq 4.3.5 reports a byte corrupted in transit, it loses the
 # error that it should handle, and then neither reads from that connection nor closes it.
 MONITORED: Final = (
-    zmq.EVENT_ACCEPTED
-    | zmq.EVENT_DISCONNECTED
-    | zmq.EVENT_HANDSHAKE_SUCCEEDED
-    | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL
+    zmq.EVENT_ACCEPTED | zmq.EVENT_DISCONNECTED | zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL
 )
 CALL_EVENTS: Final = (
     zmq.EVENT_CONNECTED
@@ -212,7 +209,7 @@ def request_router(
     router.set(zmq.LINGER, LAST_ANSWERS_MS)
     router.set(zmq.ROUTER_MANDATORY, 1)
     security.listen(router, door)
-    return _bound(router, endpoint)
+    return _bind(router, endpoint)
 
 
 def request_dealer(
@@ -231,19 +228,19 @@ def request_req(context: Context, endpoint: str, peer: Principal, security: Sock
     A request can be sent before the connection is established; close the socket to cancel it. REQ requires one reply
     per request, so a retry needs a new socket.
     """
-    return _connected(_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
+    return _connect(_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
 def relaxed_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a REQ socket on which an unanswered request can be sent again. A reply to any copy is accepted."""
     req = _socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     req.set(zmq.REQ_RELAXED, 1)
-    return _connected(req, endpoint, peer, security)
+    return _connect(req, endpoint, peer, security)
 
 
 def request_line(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a DEALER for pipelined, ordered requests. They can be sent before the connection is established."""
-    return _connected(_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
+    return _connect(_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
 def watched_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> tuple[Socket, Socket]:
@@ -253,7 +250,7 @@ def watched_req(context: Context, endpoint: str, peer: Principal, security: Sock
     """
     req = _socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     events = monitor(context, req, ATTEMPT_EVENTS)
-    return _connected(req, endpoint, peer, security), events
+    return _connect(req, endpoint, peer, security), events
 
 
 # --- worker pool: Unix sockets in a directory private to the process's user
@@ -263,7 +260,7 @@ def worker_router(context: Context, endpoint: str) -> Socket:
     """Bind the ROUTER socket on which a server's broker hands jobs to its worker processes."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
-    return _bound(router, endpoint)
+    return _bind(router, endpoint)
 
 
 def worker_dealer(context: Context, endpoint: str) -> Socket:
@@ -334,7 +331,7 @@ def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) ->
 
 def authentication_router(context: Context) -> Socket:
     """Bind the socket that receives libzmq's authentication (ZAP) requests. Raises BindFailed if one already exists."""
-    return _bound(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
+    return _bind(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 
 
 def monitor(context: Context, watched: Socket, reported: int = MONITORED) -> Socket:
@@ -385,7 +382,7 @@ def _router(context: Context, endpoint: str, listener: str, security: SocketSecu
     router.set(zmq.RCVHWM, UNHEARD_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     security.listen(router, listener)
-    return _bound(router, endpoint)
+    return _bind(router, endpoint)
 
 
 def _pub(context: Context, endpoint: str, listener: str, security: SocketSecurity, messages_max: int) -> Socket:
@@ -393,7 +390,7 @@ def _pub(context: Context, endpoint: str, listener: str, security: SocketSecurit
     pub = _socket(context, zmq.XPUB, messages_max, SUBSCRIPTION_BYTES_MAX)
     pub.set(zmq.XPUB_VERBOSE, 1)
     security.listen(pub, listener)
-    return _bound(pub, endpoint)
+    return _bind(pub, endpoint)
 
 
 def _dealer(
@@ -401,7 +398,7 @@ def _dealer(
 ) -> Socket:
     dealer = _socket(context, zmq.DEALER, messages_max, frame_bytes_max)
     dealer.set(zmq.IMMEDIATE, 1)
-    return _connected(dealer, endpoint, peer, security)
+    return _connect(dealer, endpoint, peer, security)
 
 
 def _sub(
@@ -410,10 +407,10 @@ def _sub(
 ) -> Socket:  # fmt: skip
     sub = _socket(context, zmq.SUB, messages_max, frame_bytes_max)
     sub.set(zmq.SUBSCRIBE, topic)
-    return _connected(sub, endpoint, peer, security)
+    return _connect(sub, endpoint, peer, security)
 
 
-def _bound(socket: Socket, endpoint: str) -> Socket:
+def _bind(socket: Socket, endpoint: str) -> Socket:
     """Bind the socket, retrying briefly in case this process has only just released the endpoint."""
     socket.set(zmq.BACKLOG, LISTEN_BACKLOG)
     deadline_s = time.monotonic() + REBIND_WITHIN_S
@@ -429,7 +426,7 @@ def _bound(socket: Socket, endpoint: str) -> Socket:
         return socket
 
 
-def _connected(socket: Socket, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def _connect(socket: Socket, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     security.call(socket, peer)
     socket.connect(endpoint)
     return socket

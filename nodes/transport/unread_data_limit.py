@@ -107,19 +107,19 @@ class UnreadDataLimiter:
         self._closed = Event()
         self._thread: Thread | None = None
 
-    def add(self, door: MonitoredListener, ended: deque[DroppedConnection]) -> None:
-        """Start monitoring a listener, if it uses TCP. Connections that get closed are appended to `ended`."""
-        port = _port_of(door.socket)
+    def add(self, listener: MonitoredListener, dropped: deque[DroppedConnection]) -> None:
+        """Start monitoring a listener, if it uses TCP. Connections that get closed are appended to `dropped`."""
+        port = _port_of(listener.socket)
         if port is not None:
-            bytes_max = unread_bytes_max(door.socket) if door.is_read else SUBSCRIBER_BYTES_MAX
-            self._ports = {**self._ports, port: _MonitoredPort(door, bytes_max, ended)}
+            bytes_max = unread_bytes_max(listener.socket) if listener.is_read else SUBSCRIBER_BYTES_MAX
+            self._ports = {**self._ports, port: _MonitoredPort(listener, bytes_max, dropped)}
         if self._thread is None:
             self._thread = Thread(target=self._run, name="inbound bounds", daemon=True)
             self._thread.start()
 
-    def drop(self, door: MonitoredListener) -> None:
+    def drop(self, listener: MonitoredListener) -> None:
         """Stop monitoring a listener."""
-        self._ports = {number: port for number, port in self._ports.items() if port.listener is not door}
+        self._ports = {number: port for number, port in self._ports.items() if port.listener is not listener}
 
     def close(self) -> None:
         """Stop the background thread."""
@@ -129,10 +129,10 @@ class UnreadDataLimiter:
 
     def check(self) -> None:
         """Close the connections that currently exceed their limit."""
-        ports, heard = self._ports, set[int]()
+        ports, active_fds = self._ports, set[int]()
         for port in ports.values():
-            newly_heard, port.listener.heard = port.listener.heard, set()
-            heard |= newly_heard
+            listener_fds, port.listener.heard = port.listener.heard, set()
+            active_fds |= listener_fds
         before_s, self._checked_s = self._checked_s, time.monotonic()
         heartbeats_bytes = int((self._checked_s - before_s) * HEARTBEATS_BYTES_PER_S)
         before, self._accounted = self._accounted, {}
@@ -143,12 +143,12 @@ class UnreadDataLimiter:
             accounted = before.get(fd, 0)
             if accounted > received:  # the descriptor was reused by another connection
                 accounted = 0
-            accounted = received if fd in heard else min(accounted + heartbeats_bytes, received)
+            accounted = received if fd in active_fds else min(accounted + heartbeats_bytes, received)
             self._accounted[fd] = accounted
             if received - accounted > SUBSCRIBER_BYTES_MAX:  # the smallest limit of any listener
-                found = ports.get(tcp_inspection.local_port(fd) or 0)
-                if found is not None and received - accounted > found.bytes_max:
-                    _disconnect(fd, found)
+                listener_port = ports.get(tcp_inspection.local_port(fd) or 0)
+                if listener_port is not None and received - accounted > listener_port.bytes_max:
+                    _disconnect(fd, listener_port)
 
     def _run(self) -> None:
         with _MEMORY.open("rb", buffering=0) as memory:

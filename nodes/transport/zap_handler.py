@@ -38,12 +38,12 @@ Judge = Callable[[str, bytes, str, ClockReading], str | None]
 """Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
-def domain_of(door: str, own: Principal) -> bytes:
+def domain_of(listener_name: str, own: Principal) -> bytes:
     """Return a listener's authentication (ZAP) domain.
 
     It includes the principal, because one process can host several.
     """
-    return f"{door} {own}".encode()
+    return f"{listener_name} {own}".encode()
 
 
 class ZapHandler:
@@ -67,12 +67,12 @@ class ZapHandler:
         port.
         """
 
-    def ask(self, own: Principal, judge: Judge) -> None:
-        """Register the callback `judge`, which decides which peers may connect to the listeners of principal `own`."""
+    def ask(self, own: Principal, callback: Judge) -> None:
+        """Register the callback that decides which peers may connect to the listeners of principal `own`."""
         if self._zap is None:
             self._zap = authentication_router(self._context)
             self._loop.register(self._zap, self._on_request)
-        self._callbacks[str(own)] = judge
+        self._callbacks[str(own)] = callback
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` is next due, or None."""

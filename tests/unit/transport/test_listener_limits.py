@@ -226,8 +226,8 @@ def test_a_subscriber_that_sends_heartbeats_stays(make: Make, security: bool) ->
     (CurveSecurity(house.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
     sub.connect(sockets.bound_endpoint(pub))
     with closing(Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
-        house.turn_until(lambda: beats._bounds._owners)
-        [fd] = beats._bounds._owners
+        house.turn_until(lambda: beats._limiter._owners)
+        [fd] = beats._limiter._owners
         house.turn_until(
             lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or refused_at(house, authorization.HEARTBEATS)
         )
@@ -255,8 +255,8 @@ def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
     beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
     curve = CurveSecurity(house.keys, FACULTY, NAMES)
     house.keep(sockets.heartbeat_sub(house._strangers, sockets.bound_endpoint(pub), b"", SERVER, curve))
-    house.turn_until(lambda: any(beats._bounds._owned))
-    assert [owner.partition("#")[0] for owner in beats._bounds._owned] == [str(FACULTY)]
+    house.turn_until(lambda: any(beats._limiter._owned))
+    assert [owner.partition("#")[0] for owner in beats._limiter._owned] == [str(FACULTY)]
     beats.close()
 
 
@@ -267,8 +267,8 @@ def test_the_last_subscriber_may_go_and_others_come(make: Make) -> None:
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))
-            house.turn_until(lambda: beats._bounds._owned)
-        house.turn_until(lambda: not beats._bounds._owned)
+            house.turn_until(lambda: beats._limiter._owned)
+        house.turn_until(lambda: not beats._limiter._owned)
     house.turn_until(lambda: not pub.poll(0))
     assert not refused_at(house, authorization.HEARTBEATS)
     beats.close()
