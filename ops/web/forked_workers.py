@@ -14,13 +14,14 @@ import signal
 from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack
 from traceback import format_exc
-from typing import Any, BinaryIO, Final, NoReturn, TypeVar
+from typing import IO, Any, Final, NoReturn, TypeVar
 
 from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.responses import Response, StreamingResponse
 
 from nodes.process.forked_child import detach_from
+from nodes.process.memory_file import memory_file
 
 RUNNING_MAX: Final = 3
 PENDING_MAX: Final = 256
@@ -68,7 +69,7 @@ class ForkedWorkerPool:
         response.raw_headers = headers
         return response
 
-    async def _run(self, job: _Job) -> tuple[Any, BinaryIO]:
+    async def _run(self, job: _Job) -> tuple[Any, IO[bytes]]:
         if self._pending >= PENDING_MAX:
             raise HTTPException(503)
         self._pending += 1
@@ -78,9 +79,9 @@ class ForkedWorkerPool:
         finally:
             self._pending -= 1
 
-    async def _fork(self, job: _Job) -> tuple[Any, BinaryIO]:
+    async def _fork(self, job: _Job) -> tuple[Any, IO[bytes]]:
         with ExitStack() as on_error:
-            output = on_error.enter_context(open(os.memfd_create("response"), "w+b"))
+            output = on_error.enter_context(memory_file())
             parent = os.getpid()
             if (pid := os.fork()) == 0:
                 _run_child(job, output, parent)
@@ -106,14 +107,14 @@ class ForkedWorkerPool:
         return os.waitstatus_to_exitcode(status)
 
 
-async def _chunks(body: BinaryIO) -> AsyncIterator[bytes]:
+async def _chunks(body: IO[bytes]) -> AsyncIterator[bytes]:
     with body:
         while chunk := body.read(_CHUNK_BYTES):
             yield chunk
             await asyncio.sleep(0)
 
 
-def _run_child(job: _Job, output: BinaryIO, parent: int) -> NoReturn:
+def _run_child(job: _Job, output: IO[bytes], parent: int) -> NoReturn:
     status = 1
     try:
         detach_from(parent, keep=output.fileno())
