@@ -7,9 +7,10 @@ the same arguments, so the state is a function of the log alone (I8).
 `decide` returns one of three decisions:
 
     Accepted   The command causes events. The reply is sent once they are committed (R1).
-    Answered   A read: the reply depends on the state but does not change it (a duplicate, a conflict, an
+    ReadResult A read: the reply depends on the state but does not change it (a duplicate, a conflict, an
                unknown transaction). It is sent once that state is committed (R1, R7).
-    Refused    The command is not executed, for example because a limit is reached. The reply is sent at once.
+    Refused    The command is not executed. The reply is sent at once, even by a primary that has been replaced, so it
+               must not depend on the state, unless it only tells the client to try again.
 """
 
 from __future__ import annotations
@@ -61,7 +62,10 @@ class ReadResult:
 
 @dataclass(slots=True, frozen=True)
 class Refused:
-    """A decision to reject a command without any effect. The client can safely retry it on any server."""
+    """A decision to reject a command without any effect. The client can safely retry it on any server.
+
+    The answer is sent without waiting for a commit. Use `ReadResult` for a final answer that depends on the state.
+    """
 
     answer: Any
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from es.codec import Plain
-from es.machine import Accepted, Decision, Event, ReadResult, Refused
+from es.machine import Accepted, Decision, Event, ReadResult
 from projections.chat.events import (
     EpochBegun,
     GroupCreated,
@@ -124,7 +124,7 @@ class GroupRegistry:
             return ReadResult(RegistryAnswer(OK, epoch=self.epoch))
         found = self._decide(command.request)
         if isinstance(found, RegistryAnswer):
-            return ReadResult(found) if found.code == OK else Refused(found)
+            return ReadResult(found)  # an error depends on the state too, so it must wait until that is committed
         epoch = found.epoch if isinstance(found, EpochBegun) else 0
         return Accepted((event_of(found, command.actor),), RegistryAnswer(OK, epoch=epoch))
 

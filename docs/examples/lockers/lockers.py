@@ -1,6 +1,8 @@
 """A deterministic state machine that lends lockers for an hour. See docs/new-application.md."""
 
-from es.machine import Accepted, Event, ReadResult, Refused, UnknownEvent
+from es.machine import Accepted, Event, ReadResult, UnknownEvent
+
+NONE_FREE = "no locker is free"
 
 
 class Lockers:
@@ -10,26 +12,30 @@ class Lockers:
     def __init__(self, count):
         self.count = count
         self.due_us = {}  # locker -> return deadline
-        self.results = {}  # request id -> (seq of its event, locker)
+        self.results = {}  # request id -> (seq of its event, locker or NONE_FREE)
 
     def fresh(self):
         return Lockers(self.count)
 
     def decide(self, request_id, now_us):
         if request_id in self.results:
-            seq, locker = self.results[request_id]
-            return ReadResult(locker, seq)
+            seq, result = self.results[request_id]
+            return ReadResult(result, seq)
         free = [locker for locker in range(1, self.count + 1) if locker not in self.due_us]
         if not free:
-            return Refused("no locker is free")
+            # A denial is a result too: record it, so that every retry gets the same answer.
+            return Accepted([Event("Denied", 1, "member", request_id, ())], NONE_FREE)
         return Accepted([Event("Lent", 1, "member", request_id, (free[0],))], free[0])
 
     def evolve(self, event, seq, ts_us):
-        (locker,) = event.body
         if event.type == "Lent":
+            (locker,) = event.body
             self.due_us[locker] = ts_us + 3_600_000_000  # an hour
             self.results[event.request_id] = seq, locker
+        elif event.type == "Denied":
+            self.results[event.request_id] = seq, NONE_FREE
         elif event.type == "Returned":
+            (locker,) = event.body
             del self.due_us[locker]
         else:
             raise UnknownEvent(event.type)

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from es.machine import Accepted, ReadResult, Refused
+from es.machine import Accepted, ReadResult
 from nodes.chat.subscriptions import SubscriptionHub
 from projections.chat import group_membership
 from projections.chat.checker import check_registry
@@ -60,9 +60,9 @@ def two_groups() -> GroupRegistry:
         (Join("ana", "three"), "UNKNOWN_GROUP"),
     ],
 )
-def test_what_cannot_be_is_refused(two_groups: GroupRegistry, request_: Request, code: str) -> None:
+def test_an_impossible_change_gets_an_error_that_waits_for_the_commit(two_groups: GroupRegistry, request_: Request, code: str) -> None:
     decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)
-    assert isinstance(decision, Refused)
+    assert isinstance(decision, ReadResult)
     assert decision.answer.code == code
     assert decision.answer.reason
 
