@@ -95,6 +95,8 @@ class Replica:
         self.leading: PrimaryRole | None = None
         self.following: BackupRole | None = self._follows_by(self.node, now.boot_us)
         self.started_us, self.started_wall_us = now
+        self.failure: Exception | None = None
+        """The exception that `submit` raised, if any. The state is then unknown, so the process must stop."""
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
         self._unanswered_heartbeats = 0
         self._hinted = False
@@ -238,6 +240,9 @@ class Replica:
             self._halt_at(error)
             self.node.out = self._effects()  # halt now; the next `flush` returns the effects
             return Refusal("NOT_ACTIVE")
+        except Exception as error:
+            self.failure = error  # recorded because the caller is application code, whose own errors are contained
+            raise
 
     def flush(self, now: ClockReading) -> list[Effect]:
         """Start writing the submitted requests as one batch, if possible. Call this after each event loop iteration."""

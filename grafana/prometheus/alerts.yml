@@ -107,7 +107,7 @@ groups:
           severity: warning
         annotations:
           summary: "The application of cluster {{ $labels.cluster }} failed on a request or timer"
-          description: "Nothing was recorded, and the servers keep running. The primary's log has the exception."
+          description: "The servers keep running. The log of the affected process has the exception."
           runbook_url: docs/alerts.md#applicationerrors
 
       - alert: WitnessMissing

@@ -1026,7 +1026,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Nothing was recorded, and the servers keep running. The primary's log has the exception."
+              description: "The servers keep running. The log of the affected process has the exception."
               runbook_url: "docs/alerts.md#applicationerrors"
               summary: "The application of cluster c failed on a request or timer"
       - alertname: ApplicationErrors

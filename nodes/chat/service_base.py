@@ -13,6 +13,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
+from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
 from nodes.chat.peer_connections import PeerConnections
@@ -20,6 +21,7 @@ from nodes.chat.request_validation import IncomingRequest, RequestValidator
 from nodes.config.cluster import ClusterConfig, ServiceConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
+from nodes.replication.application_failures import FRONTEND, FailureReporter
 from nodes.replication.metrics import ignored_family
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
@@ -86,6 +88,7 @@ class ServiceRunner(Collector):
         self._env, self._service = around, service
         self._context, self._authenticator = context, authenticator
         self.doors: list[Listener] = []
+        self._failures = FailureReporter([FRONTEND])
         self._open()
 
     def deadline(self) -> int | None:
@@ -110,8 +113,13 @@ class ServiceRunner(Collector):
         self.doors.append(Listener(name, router, self._authenticator, loop, self._context, self._on_ready))
 
     def _on_ready(self, now: ClockReading) -> None:
-        for asked in self._env.reception.requests(now):
-            self._service.on_request(asked, now)
+        try:
+            for asked in self._env.reception.requests(now):
+                self._service.on_request(asked, now)
+        except EsError:
+            raise  # the service's own reason to stop, such as a failed store
+        except Exception as error:  # noqa: BLE001 - clients send a request to every store, so it could stop them all
+            self._failures.contain(error, now)
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object served at /status."""
@@ -126,4 +134,5 @@ class ServiceRunner(Collector):
             gauge.add_metric([self._env.own.name], value)
             yield gauge
         yield from self._service.metrics()
+        yield from self._failures.collect()
         yield ignored_family(self._env.reception.ignored().items())

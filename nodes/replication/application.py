@@ -20,6 +20,7 @@ from es.replication.effects import SendAnswers
 from es.replication.fold import Fold
 from es.replication.replica import Replica
 from nodes.process.loop import Loop
+from nodes.replication.application_failures import OnFailure
 from nodes.transport.authorization import RolePermissions
 from nodes.transport.listener import Listener
 from nodes.transport.sockets import Context
@@ -37,11 +38,15 @@ class ApplicationFrontend:
     """The base class of an application's client-facing code. Each server process has one instance.
 
     Implement `on_ready` to submit client requests to the replica and `on_answers` to send the replies; the other
-    methods are optional. All methods except `status` and `ignored` run in the event loop, and none may block.
+    methods are optional. All methods except `status` and `ignored` run in the event loop, and none may block. An
+    exception in one of them costs the message or answer being handled (nodes.replication.frontend_guard).
     """
 
     door: Listener
     """The listening socket for clients. The server replaces it when the process's keys change."""
+
+    contain_failure: OnFailure
+    """Set by the server. A front end that queues messages calls it with an exception that it caught for one of them."""
 
     metrics: Sequence[Collector] = ()
     """Collectors to export on `/metrics` in addition to the server's own."""

@@ -1,15 +1,19 @@
-"""Log and count the application failures that the primary has contained."""
+"""Log and count the application failures that a process has contained."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, TypeAlias
 
 from prometheus_client.core import CounterMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
+from es.durable_files import DISK_REFUSES
+from es.errors import Halted, LogError
+from es.exception_summary import summarize
+from es.machine import UnknownEvent
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import FAILED_STEPS, ApplicationFailed
 from nodes.process.logs import logger
@@ -17,32 +21,52 @@ from nodes.process.logs import logger
 LINES_PER_SECOND: Final = 5
 SECOND_US: Final = 1_000_000
 
+FRONTEND: Final = "frontend"
+"""The `step` label of a failure in the code that handles clients' messages."""
+
+OnFailure: TypeAlias = Callable[[Exception, ClockReading], None]
+"""Callback for an exception that one client message caused. It raises the exception if the process must stop."""
+
+
+def reraise(error: Exception, now: ClockReading) -> None:  # noqa: ARG001
+    """The default `OnFailure`, which contains nothing, so that the simulator and tests see every exception."""
+    raise error
+
 
 class FailureReporter(Collector):
     """Count every failure, and log at most LINES_PER_SECOND so that a retrying client cannot fill the disk."""
 
-    def __init__(self) -> None:
-        self._counts = dict.fromkeys(FAILED_STEPS, 0)
+    def __init__(self, steps: Sequence[str] = (*FAILED_STEPS, FRONTEND)) -> None:
+        self._counts = dict.fromkeys(steps, 0)
         self._logged_us: deque[int] = deque(maxlen=LINES_PER_SECOND)
         self._suppressed = 0
 
     def report(self, failure: ApplicationFailed, now: ClockReading) -> None:
+        """Count and log a failure of a state machine."""
+        message = "application failed; nothing was recorded"
+        self._record(failure.step, message, now, application=failure.application, error=failure.message)
+
+    def contain(self, error: Exception, now: ClockReading) -> None:
+        """Count and log an exception of a front end. Raise it instead if the log or the disk has failed."""
+        is_disk_failure = isinstance(error, OSError) and error.errno in DISK_REFUSES
+        if is_disk_failure or isinstance(error, LogError | Halted | UnknownEvent):
+            raise error
+        self._record(FRONTEND, "application failed; a message or its reply was dropped", now, error=summarize(error))
+
+    def _record(self, step: str, message: str, now: ClockReading, **fields: str) -> None:
         """Count a failure and log it. `suppressed` in the line is the number of failures skipped before it."""
-        self._counts[failure.step] += 1
+        self._counts[step] += 1
         if len(self._logged_us) == LINES_PER_SECOND and now.boot_us - self._logged_us[0] < SECOND_US:
             self._suppressed += 1
             return
         self._logged_us.append(now.boot_us)
-        logger().error(
-            "application failed; nothing was recorded",
-            application=failure.application, step=failure.step, error=failure.message, suppressed=self._suppressed,
-        )  # fmt: skip
+        logger().error(message, step=step, **fields, suppressed=self._suppressed)
         self._suppressed = 0
 
     def collect(self) -> Iterator[Metric]:
         failures = CounterMetricFamily(
             "rsm_application_failures",
-            "State machine errors on the primary, by step: decide, evolve, due or extend.",
+            "Application errors by step: decide, evolve, due or extend in the state machine, or frontend.",
             labels=["step"],
         )
         for step, count in self._counts.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from functools import partial
 
 import zmq
@@ -29,9 +30,11 @@ class ClientSockets:
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
+        on_ready: Callable[[ClockReading], None] | None = None,
     ) -> None:
         self._own = own
         self._front = front
+        self._on_ready = on_ready or front.on_ready
         self._heartbeats = heartbeats
         self._loop = loop
         self._context = context
@@ -47,7 +50,7 @@ class ClientSockets:
         self._beats = door(authorization.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
         self._doors.append(self._beats)
         requests = sockets.request_router(context, own.requests, security)
-        self._front.door = door(authorization.REQUESTS, requests, on_ready=self._front.on_ready)
+        self._front.door = door(authorization.REQUESTS, requests, on_ready=self._on_ready)
         self._doors.append(self._front.door)
 
     def publish(self, now: ClockReading) -> None:

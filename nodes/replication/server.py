@@ -45,6 +45,7 @@ from nodes.replication.application_failures import FailureReporter
 from nodes.replication.client_sockets import ClientSockets
 from nodes.replication.digests.manager import DigestManager
 from nodes.replication.digests.metrics import DigestMetrics
+from nodes.replication.frontend_guard import FrontendGuard
 from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.replication.log_writer import LogWriter
 from nodes.replication.metrics import ReplicaMetrics
@@ -111,6 +112,8 @@ class Server:
         self._replaced_states = ReplacedStateCollector(self.replica.node)
         self._writer = LogWriter(log, own.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(FrontendContext(self.replica, loop, context))
+        self._guard = FrontendGuard(self.front, self.replica, self.failures)
+        self.front.contain_failure = self._guard.contain
         interval_us = config.timing.hb_interval_ms * 1_000
         self._heartbeats = HeartbeatSchedule(
             own.name,
@@ -127,7 +130,9 @@ class Server:
             config, own, self.replica, self._checkpoints, self._digests, self.front, authenticator
         )
         loop.register(self._writer.ready_fd, self._on_written)
-        self._clients = ClientSockets(own, self.front, self._heartbeats, loop, context, authenticator)
+        self._clients = ClientSockets(
+            own, self.front, self._heartbeats, loop, context, authenticator, self._guard.on_ready
+        )
         parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper, self._digests)
         self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
 
@@ -135,19 +140,19 @@ class Server:
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `on_turn` must be called."""
-        due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self.front.deadline()
+        due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self._guard.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
     def on_turn(self, now: ClockReading) -> None:
         """Submit queued requests, write their events as one batch, run timers and send replies."""
-        self.front.admit(now)
+        self._guard.admit(now)
         if effects := self.replica.flush(now):
             self._carry_out(effects, now)
         self._replica_due_us = self.replica.deadline(now)
         if now.boot_us >= self._replica_due_us:
             self._carry_out(self.replica.tick(now), now)
             self._replica_due_us = self.replica.deadline(now)
-        self.front.on_turn(now)
+        self._guard.on_turn(now)
         if now.boot_us >= self._heartbeats.next_us:
             self._on_heartbeat(now)
         if self._is_ending and self.replica.has_left(now):
@@ -198,9 +203,9 @@ class Server:
                     self._links.publish(effect)
                 case SendAnswers():
                     self.metrics.on_answers(effect, now)
-                    self.front.on_answers(effect, now)
+                    self._guard.on_answers(effect, now)
                 case Committed(batches):
-                    self.front.on_committed(batches)
+                    self._guard.on_committed(batches, now)
                     self.metrics.recent_failovers.on_committed(batches, now)
                     self._checkpoints.on_committed(batches, now)
                 case SendMessage():

@@ -93,6 +93,8 @@ class Listener:
         self._loop = loop
         self.is_read = on_ready is not None
         self.heard: set[int] = set()
+        self.reads = 0
+        """How often an iteration over `messages` has begun."""
         self._is_skipping = False
         self._sessions: OrderedDict[bytes, PeerSession] = OrderedDict()
         self._route_by_fd: dict[int, bytes] = {}
@@ -112,6 +114,7 @@ class Listener:
         Messages from refused sessions are counted and skipped. There is no read-ahead: the socket serves its
         connections round-robin and TCP applies backpressure, so reading ahead would only benefit a flooding client.
         """
+        self.reads += 1
         read_bytes = 0
         for _ in range(messages_max):
             if read_bytes >= bytes_max or (self._is_skipping and self._discard_frames()):

@@ -64,6 +64,8 @@ def command_of(payload: bytes) -> Credit | ReadTotal | None:
             return Credit(request_id, amount)
         case [{"unchecked amount": amount}]:  # lets a test make the ledger fail
             return Credit("unchecked", amount)
+        case [{"ask": "a bug"}]:
+            raise KeyError("a bug in the front end")
         case [{"ask": "total"}]:
             return ReadTotal()
     return None

@@ -101,6 +101,12 @@ def credited(server: ServerConfig) -> list[Any]:
     return [entry.request_id for entry in entries if entry.application == Ledger.name]
 
 
+def metrics_of(server: ServerConfig) -> str:
+    with closing(HTTPConnection(*http_address(server.http), timeout=WITHIN_S)) as connection:
+        connection.request("GET", "/metrics")
+        return connection.getresponse().read().decode()
+
+
 def test_the_ledger_outlives_the_primary_and_loses_nothing(cluster: LedgerCluster) -> None:
     wait_for(cluster.in_sync, "both servers in sync")
     ids = [f"r{number}" for number in range(1, 11)]
@@ -124,11 +130,20 @@ def test_a_bug_in_the_application_fails_one_request_and_is_counted(cluster: Ledg
         assert cluster.ask(TELLER, **{"unchecked amount": amount}) == {"refused": "FAILED"}
     assert cluster.ask(TELLER, id="good", amount=5) == {"total": 5}
     assert all(process.poll() is None for process in cluster.processes.values())
-    metrics = ""
-    for server in cluster.config.servers:
-        with closing(HTTPConnection(*http_address(server.http), timeout=WITHIN_S)) as connection:
-            connection.request("GET", "/metrics")
-            metrics += connection.getresponse().read().decode()
+    metrics = "".join(map(metrics_of, cluster.config.servers))
     counts = re.findall(r'^rsm_application_failures_total{step="decide"} (.+)', metrics, re.MULTILINE)
     assert sum(map(float, counts)) >= 2  # a request that timed out is sent again
     assert re.search(r"^rsm_clock_skew_seconds{", metrics, re.MULTILINE)
+
+
+def test_a_bug_in_the_front_end_drops_one_message_and_stops_no_server(cluster: LedgerCluster) -> None:
+    wait_for(cluster.in_sync, "both servers in sync")
+
+    def is_counted_after_sending(server: ServerConfig) -> bool:
+        assert cluster._ask(server, TELLER, {"ask": "a bug"}) is None
+        return re.search(r'^rsm_application_failures_total{step="frontend"} [1-9]', metrics_of(server), re.M) is not None
+
+    for server in cluster.config.servers:
+        wait_for(partial(is_counted_after_sending, server), f"a counted failure on server {server.name}")
+    assert cluster.ask(TELLER, id="good", amount=5) == {"total": 5}
+    assert all(process.poll() is None for process in cluster.processes.values())

@@ -18,6 +18,7 @@ from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.keys import principals
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
+from nodes.replication.application_failures import FRONTEND, FailureReporter
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
 from nodes.rooms import wire
 from nodes.rooms.faculty import program_registry
@@ -114,12 +115,14 @@ class FacultyShell:
         self._pattern = pattern
         self.core = FacultyCore(settings_of(config, faculty), _programs_of(faculty), _draw_id)
         self.metrics = FacultyMetrics(self.core, faculty.id, pattern, SHELL_WHYS, faculty.name)
+        self.failures = FailureReporter([FRONTEND])
         self._backlogs: ProgramQueues[PeerSession] = ProgramQueues(
             self.core,
             config.limits,
             self.metrics.ignored,
             lambda session: self._programs.refuse_if_revoked(session),
             pattern,
+            self.failures.contain,
         )
         self._timings = LatencyFileWriter(faculty.data)
         self._measured: list[MeasuredResult] = []

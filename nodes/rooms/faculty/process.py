@@ -69,7 +69,7 @@ class _HostedFaculty:
             host,
             port,
             status=shell.status,
-            registry=registry_of(shell.metrics, self._authenticator.refusals),
+            registry=registry_of(shell.metrics, shell.failures, self._authenticator.refusals),
             ready=lambda: shell.core.follows is not None,
         )
         logger().info("faculty started", faculty=faculty.id, pattern=faculty.pattern, endpoint=shell.endpoint)

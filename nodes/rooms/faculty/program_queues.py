@@ -12,9 +12,10 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
+from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
-from nodes.rooms.faculty.effects import Effect
+from nodes.rooms.faculty.effects import Effect, SavePrograms
 from nodes.rooms.wire.schema import DroppedMessage
 from nodes.transport.encoding import SMALL_BYTES, Encoding, Payload
 from nodes.transport.fair_queue import FairQueue, ProcessingProgress
@@ -59,7 +60,8 @@ class ProgramQueues(Generic[S]):
     """Queue programs' requests between a faculty's socket and its core.
 
     `ignored` counts dropped and malformed messages by reason, and `refused` those whose program's queue was full.
-    `refuse_if_revoked(session)` returns whether the session's key was revoked.
+    `refuse_if_revoked(session)` returns whether the session's key was revoked. `on_failure` receives the exception
+    that a request caused; the request is dropped.
     """
 
     def __init__(
@@ -69,7 +71,9 @@ class ProgramQueues(Generic[S]):
         ignored: dict[str, int],
         refuse_if_revoked: Callable[[S], bool],
         pattern: str,
+        on_failure: OnFailure = reraise,
     ) -> None:
+        self._on_failure = on_failure
         self._under_way_max = UNDER_WAY_MAX[pattern]
         self._core = core
         self._ignored = ignored
@@ -123,11 +127,16 @@ class ProgramQueues(Generic[S]):
         return is_late
 
     def _ask(self, ask: Callable[..., list[Effect]], queued: _QueuedRequest[S], now: ClockReading) -> None:
-        request, encoding = wire.decode_program_request(bytes(queued.payload))
-        if isinstance(request, DroppedMessage):
-            self._ignored[request.why] += 1
         self.queues.begin(queued.identity)  # every request, valid or not, gets exactly one response
-        self._effects += ask(ReplyRoute(queued.session, encoding, queued.identity), request, now, queued.speaks_for)
+        try:
+            request, encoding = wire.decode_program_request(bytes(queued.payload))
+            if isinstance(request, DroppedMessage):
+                self._ignored[request.why] += 1
+            self._effects += ask(ReplyRoute(queued.session, encoding, queued.identity), request, now, queued.speaks_for)
+        except Exception as error:  # noqa: BLE001 - one program's message must not stop the process's faculties
+            self._on_failure(error, now)
+            self.queues.end(queued.identity)
+            self._effects.append(SavePrograms(self._core.programs))  # the request may have registered its program
 
     def _taken_effects(self) -> list[Effect]:
         effects, self._effects = self._effects, []

@@ -17,4 +17,4 @@ def test_at_most_five_failures_are_logged_per_second():
     assert [(line["error"], line["suppressed"]) for line in lines] == [("KeyError: 3", 0)] * 5 + [("KeyError: 3", 95)]
     [metric] = reporter.collect()
     counts = {sample.labels["step"]: sample.value for sample in metric.samples}
-    assert counts == {"decide": 101, "evolve": 0, "due": 0, "extend": 0}
+    assert counts == {"decide": 101, "evolve": 0, "due": 0, "extend": 0, "frontend": 0}

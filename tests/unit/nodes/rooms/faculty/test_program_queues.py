@@ -165,3 +165,17 @@ def test_of_what_exceeds_a_queue_a_little_is_told_busy_and_the_rest_is_counted(p
     assert (len(programs.answers), programs.ignored[BACKLOG_FULL]) == (REFUSALS_MAX, 3)
     assert {(who, res.code) for who, res in programs.answers} == {("flooder", "BUSY")}
     assert programs.backlogs.refused == REFUSALS_MAX + 3
+
+
+def test_a_bug_drops_one_request_and_frees_its_place(monkeypatch) -> None:
+    programs, errors = Programs(), []
+    programs.backlogs = ProgramQueues(
+        programs.core, RateLimits(in_flight_max=1), programs.ignored, lambda _session: False, "async",
+        lambda error, _now: errors.append(type(error)),
+    )  # fmt: skip
+    decode = wire.decode_program_request
+    monkeypatch.setattr(wire, "decode_program_request", lambda data: 1 / 0 if data == b"bad" else decode(data))
+    programs.come("ana", b"bad")
+    programs.ask("ana", "good")
+    programs.turns()
+    assert (programs.submitted, errors) == (["good"], [ZeroDivisionError])

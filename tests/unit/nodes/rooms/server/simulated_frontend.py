@@ -6,6 +6,7 @@ from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
 from nodes.config.cluster import RateLimits
+from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import principals, wire
 from nodes.rooms.principals import Principal
 from nodes.rooms.server.frontend_core import CommittedAlert, FrontendCore, ProgramNameMismatch
@@ -32,6 +33,7 @@ class SimulatedFrontend:
         workers_for_all: bool = False,
         faculties: Mapping[int, str] | None = None,
         limits: RateLimits | None = None,
+        on_failure: OnFailure = reraise,
     ) -> None:
         self.servers = SimulatedServers()
         replica = self.servers.replica(name)
@@ -51,6 +53,7 @@ class SimulatedFrontend:
             on_other_name=lambda told: self.other_names.append(told),
             on_alert=lambda alert: self.alerts.append(alert),
             limits=limits,
+            on_failure=on_failure,
         )
         self.other_names: list[ProgramNameMismatch] = []
         self.alerts: list[CommittedAlert] = []

@@ -1,10 +1,12 @@
-"""The rooms server answers FAILED when its state machine has a bug, and keeps serving."""
+"""The rooms server answers FAILED when its state machine has a bug, and survives a bug in its front end."""
 
 from __future__ import annotations
 
 import pytest
 
 from es.replication.effects import ApplicationFailed
+from nodes.rooms import wire
+from nodes.rooms.server import frontend_core
 from projections.rooms.machine import RoomsMachine
 from tests.unit.nodes.rooms.server.simulated_frontend import ACK, SOL, SimulatedFrontend, msgpack
 
@@ -33,3 +35,29 @@ def test_a_bug_is_answered_with_failed_and_the_earlier_proposal_survives(monkeyp
     assert result.status == "ACCEPTED"
     primary, backup = (front.servers.replica(name).node.fold for name in "ab")
     assert primary.to_plain() == backup.to_plain()
+
+
+@pytest.mark.parametrize(("module", "function"), [(wire, "server_request"), (frontend_core, "why_forbidden")])
+def test_a_bug_in_the_front_end_drops_only_that_request_of_an_array(monkeypatch, module, function):
+    original = getattr(module, function)
+
+    def buggy(*arguments):
+        return {}["bug"] if "'bad'" in repr(arguments) else original(*arguments)
+
+    monkeypatch.setattr(module, function, buggy)
+    errors = []
+    front = SimulatedFrontend(on_failure=lambda error, _now: errors.append(repr(error)))
+    front.say(msgpack(*(SOL._replace(transaction_id=name) for name in ("first", "bad", "last"))), faculty_id=3)
+    answered = [reply.transaction_id for _, replies in front.hear() for reply in replies]
+    assert (answered, errors) == (["first", "last"], ["KeyError('bug')"])
+    assert front.core.queues.bytes == 0
+
+
+def test_a_payload_that_breaks_the_parser_does_not_block_the_queue(monkeypatch):
+    parse = wire.parse
+    monkeypatch.setattr(wire, "parse", lambda payload, *more: 1 / 0 if payload == b"bad" else parse(payload, *more))
+    errors = []
+    front = SimulatedFrontend(on_failure=lambda error, _now: errors.append(type(error)))
+    front.say(b"bad", msgpack(SOL))
+    [(_, [proposal])] = front.hear()
+    assert (proposal.transaction_id, errors) == (SOL.transaction_id, [ZeroDivisionError])
