@@ -141,7 +141,7 @@ def test_a_bug_in_the_front_end_drops_one_message_and_stops_no_server(cluster: L
 
     def is_counted_after_sending(server: ServerConfig) -> bool:
         assert cluster._ask(server, TELLER, {"ask": "a bug"}) is None
-        return re.search(r'^rsm_application_failures_total{step="frontend"} [1-9]', metrics_of(server), re.M) is not None
+        return bool(re.search(r'rsm_application_failures_total{step="frontend"} [1-9]', metrics_of(server)))
 
     for server in cluster.config.servers:
         wait_for(partial(is_counted_after_sending, server), f"a counted failure on server {server.name}")

@@ -60,7 +60,7 @@ def two_groups() -> GroupRegistry:
         (Join("ana", "three"), "UNKNOWN_GROUP"),
     ],
 )
-def test_an_impossible_change_gets_an_error_that_waits_for_the_commit(two_groups: GroupRegistry, request_: Request, code: str) -> None:
+def test_an_error_waits_for_the_commit(two_groups: GroupRegistry, request_: Request, code: str) -> None:
     decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)
     assert isinstance(decision, ReadResult)
     assert decision.answer.code == code
