@@ -111,19 +111,45 @@ def sets_nothing(path: Path) -> bool:
     return not tomllib.loads(_read(path))
 
 
+def profile_note(path: Path, environ: Mapping[str, str]) -> str | None:
+    """Return a warning if the timing profile of a file already validated by `load` has no effect."""
+    text = _read(path)
+    tree = tomllib.loads(text)
+    timing = tree.get("timing", {})
+    if "profile" not in timing:
+        return None
+    name = timing["profile"]
+    variable = ENVIRONMENT_PREFIX + "TIMING_PROFILE"
+    preset = asdict(PROFILES[name])
+    if tree.get("application", ROOMS) == ROOMS and environ.get(variable, name) != name:
+        why = f"the environment variable {variable}={environ[variable]} overrides it"
+    elif timing.keys() >= set(_PROFILE_KEYS) and any(timing[key] != preset[key] for key in _PROFILE_KEYS):
+        why = f"the file also sets {', '.join(_PROFILE_KEYS)}; remove these lines to use the profile"
+    else:
+        return None
+    return _ConfigSource(path, text).locate(ConfigError("timing.profile", f'"{name}" has no effect, because {why}'))
+
+
+_PROFILE_KEYS = tuple(
+    item.name for item in fields(TimingConfig) if len({getattr(preset, item.name) for preset in PROFILES.values()}) > 1
+)
+"""The timings in which the profiles differ."""
+
 _UNKNOWN_TO_OLDER_RELEASES = f'application = "{ROOMS}"', "catalog_reserves_rooms = true", "one_round_trip = false"
 """Defaults that are not written, because older releases refuse keys that they do not know."""
 
 
-def render(config: ClusterConfig, root: Path) -> str:
+def render(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> str:
     """Serialize a configuration as TOML with every value explicit. `load` with the same `root` restores it.
 
-    Paths under `root` are written as relative paths, so that the whole directory can be moved.
+    Paths under `root` are written as relative paths, so that the whole directory can be moved. With
+    `for_editing`, the timings of a profile are only comments, because explicit values would override a later profile.
     """
     pairs = partial(_pairs, root=root)
     entries = [pair for pair in pairs(config) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
     terms = [] if config.terms is None else [f"terms = {_toml_list(config.terms, root)}"]
-    lines = [*entries, *terms, "", "[timing]", *pairs(config.timing), "", "[limits]", *pairs(config.limits)]
+    timing = _editable_timing(config.timing) if for_editing else pairs(config.timing)
+    lines = [*entries, *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
     lines += ["", "[witness]", *pairs(config.witness)]
@@ -140,6 +166,21 @@ def render(config: ClusterConfig, root: Path) -> str:
     if not config.faculties:
         lines.insert(0, "faculties = []")
     return "\n".join(lines) + "\n" + render_faculties(config.faculties, root)
+
+
+def _editable_timing(timing: TimingConfig) -> list[str]:
+    """Return the lines of `[timing]`: the nearest profile, the values that differ from it, and the rest as comments."""
+    values = asdict(timing)
+    name = max(PROFILES, key=lambda name: len(asdict(PROFILES[name]).items() & values.items()))
+    lines = ['# profile = "slow"  # for machines that pause' if name == "default" else f'profile = "{name}"']
+    for key, value in values.items():
+        if value != getattr(PROFILES[name], key):
+            lines.append(f"{key} = {value}")
+        elif key in _PROFILE_KEYS:
+            lines.append(f"# {key} = {getattr(PROFILES['default'], key)}  # slow: {getattr(PROFILES['slow'], key)}")
+        else:
+            lines.append(f"# {key} = {value}")
+    return lines
 
 
 def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:

@@ -74,7 +74,7 @@ def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
         base_port = BASE_PORT if rooms.base_port is None else rooms.base_port + BASE_PORTS
         directory.mkdir(parents=True, exist_ok=True)
         config = new_config(directory, f"{rooms.cluster_id[:59]}-chat", base_port)
-        write_whole(config_path(directory), render(config, directory))
+        write_whole(config_path(directory), render(config, directory, for_editing=True))
     return directory
 
 

@@ -188,7 +188,7 @@ def _create_cluster(fresh: ClusterConfig, directory: Path, rooms: str | None) ->
         program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids
     if rooms is not None:
         write_whole(directory / ROOMS_FILE, rooms)
-    write_whole(config_path(directory), render(fresh, directory))
+    write_whole(config_path(directory), render(fresh, directory, for_editing=True))
 
 
 @contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,9 @@ from typing import Any
 import click
 
 from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig
+from nodes.config.file import profile_note
 from nodes.process import logs
+from ops.cluster.directory import config_path, running_config
 from ops.terminal.options import configuration, process_options
 
 
@@ -22,6 +25,10 @@ def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     config = configuration(options["directory"], options["config_file"])
     log_file: Path | None = options["log_file"]
     logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
+    directory = options["directory"].absolute()
+    is_under_up = options["config_file"] is None and running_config(directory) is not None  # `up` has warned already
+    if not is_under_up and (note := profile_note(options["config_file"] or config_path(directory), os.environ)):
+        logs.logger().warning(note)
     return config
 
 

@@ -281,7 +281,7 @@ def test_a_directory_without_a_cluster(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("wrong", "names"),
     [
-        ("beacon_ms = 100", ("beacon_ms", "lease_ms")),
+        ('profile = "slow"', ("beacon_ms", "lease_ms")),
         ("workers = 2", ("workers",)),
         ('security = "curve"', ("securty", "security")),
         ("[timing]", ("aulario.toml",)),
@@ -291,7 +291,7 @@ def test_a_directory_without_a_cluster(tmp_path: Path) -> None:
 def test_a_bad_configuration_names_file_line_and_key(directory: Path, wrong: str, names: tuple[str, ...]) -> None:
     toml = directory / "aulario.toml"
     instead = {
-        "beacon_ms = 100": "beacon_ms = 5000",
+        'profile = "slow"': "beacon_ms = 5000",
         "workers = 2": 'workers = "two"',
         'security = "curve"': 'securty = "none"',
         "[timing]": "[timing",

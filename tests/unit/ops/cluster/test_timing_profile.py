@@ -1,0 +1,72 @@
+"""A timing profile in aulario.toml takes effect, or a warning explains why it does not."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+import pytest
+from structlog.testing import capture_logs
+
+from nodes.config.cluster import PROFILES, TimingConfig, one_host
+from nodes.config.file import load, profile_note, render
+from ops.cluster import process_commands
+from ops.cluster.directory import config_path, prepare
+from tests.unit.ops.command import aulario
+
+
+def file_with(directory, timing, profile, *, for_editing):
+    config = one_host(directory, cluster_id="c", faculties=0, timing=timing)
+    text = render(config, directory, for_editing=for_editing)
+    config_path(directory).write_text(text.replace("[timing]\n", f"[timing]\n{profile}\n"))
+    return config_path(directory)
+
+
+def test_a_profile_that_is_added_to_a_new_file_takes_effect(tmp_path):
+    prepare(tmp_path, faculties=0, overrides={})
+    path = config_path(tmp_path)
+    path.write_text(path.read_text().replace("[timing]\n", '[timing]\nprofile = "slow"\n'))
+    assert (load(path, {}, {}).timing, profile_note(path, {})) == (PROFILES["slow"], None)
+
+
+@pytest.mark.parametrize("timing", [*PROFILES.values(), *(replace(one, retry_ms=5) for one in PROFILES.values())])
+def test_a_new_file_keeps_its_timings(tmp_path, timing):
+    assert load(file_with(tmp_path, timing, "", for_editing=True), {}, {}).timing == timing
+
+
+def test_the_commented_timings_are_the_defaults(tmp_path):
+    path = file_with(tmp_path, TimingConfig(), "", for_editing=True)
+    text, uncommented = re.subn(r"^# (\w+ = \d)", r"\1", path.read_text(), flags=re.MULTILINE)
+    path.write_text(text)
+    assert (uncommented, load(path, {}, {}).timing) == (10, TimingConfig())
+
+
+@pytest.mark.parametrize(("values", "profile"), [("default", "slow"), ("slow", "default")])
+def test_an_older_file_keeps_its_values_and_gets_a_warning(tmp_path, values, profile):
+    path = file_with(tmp_path, PROFILES[values], f'profile = "{profile}"', for_editing=False)
+    line = path.read_text().splitlines().index("[timing]") + 2
+    assert load(path, {}, {}).timing == PROFILES[values]
+    assert profile_note(path, {}).startswith(f'{path}:{line}: timing.profile: "{profile}" has no effect')
+
+
+def test_a_profile_with_one_adjusted_value_gets_no_warning(tmp_path):
+    path = file_with(tmp_path, TimingConfig(), 'profile = "slow"\ngrace_ms = 2000', for_editing=True)
+    assert profile_note(path, {}) is None
+
+
+def test_a_variable_that_overrides_the_profile_is_named(tmp_path):
+    path = file_with(tmp_path, PROFILES["slow"], "", for_editing=True)
+    assert profile_note(path, {"AULARIO_TIMING_PROFILE": "slow"}) is None
+    assert "AULARIO_TIMING_PROFILE=default overrides it" in profile_note(path, {"AULARIO_TIMING_PROFILE": "default"})
+
+
+def test_validation_and_a_starting_process_warn(tmp_path, monkeypatch):
+    file_with(tmp_path, TimingConfig(), 'profile = "slow"', for_editing=False)
+    validated = aulario("config", "validate", "--dir", tmp_path)
+    assert (validated.returncode, "has no effect" in validated.stderr) == (0, True)
+
+    monkeypatch.setattr(process_commands.logs, "configure", lambda **_: None)  # it would replace `capture_logs`
+    options = {"parent": None, "directory": tmp_path, "config_file": None, "log_file": None, "log_level": "info"}
+    with capture_logs() as lines:
+        process_commands.begin("witness", "witness", options)
+    assert ["has no effect" in line["event"] for line in lines] == [True]
