@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from dataclasses import asdict, replace
 from functools import partial
@@ -11,8 +12,8 @@ from urllib.parse import urlsplit
 import click
 
 from es.limits import MEMBERS_MAX
-from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig
-from nodes.config.file import render, sets_nothing
+from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
+from nodes.config.file import profile_note, render, sets_nothing
 from ops.cluster.application_lookup import principals_of, roles_of
 from ops.cluster.directory import (
     alone_in,
@@ -66,15 +67,12 @@ def init(
       aulario init --dir cluster --systemd
     """
     directory = directory.absolute()
-    if systemd:
-        _write_units(directory)
-        return
     if only is not None:
         _init_server(directory, only)
-        return
-    if data_only:
-        config = config_in_force(directory)
-    else:
+    elif data_only:
+        _create_data(config_in_force(directory), directory, data_only=True)
+    elif not systemd or not config_path(directory).exists():
+        # With --systemd, an existing cluster gets no data directories: the missing ones are on other machines.
         config = prepare(
             directory,
             servers=servers,
@@ -87,6 +85,14 @@ def init(
         if config != next_config(directory):
             remedy = "init does not change it: edit it, or pass these options to `aulario up`"
             raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
+        _create_data(config, directory, data_only=False)
+        click.echo(f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
+                   f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
+    if systemd:
+        _write_units(directory)
+
+
+def _create_data(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
     from es.log.lmdb_log import DATA_FILE
     from nodes.keys.key_management import make_missing
     from nodes.replication.datadir import initialise
@@ -98,16 +104,14 @@ def init(
         else:
             from_child(directory, partial(initialise, config))
         make_missing(config.keys, principals_of(config))
-    if not data_only:
-        click.echo(f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
-                   f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
 
 
 def _write_units(directory: Path) -> None:
     from ops.cluster.systemd_units import units
 
+    config = next_config(directory)
     (directory / "systemd").mkdir(exist_ok=True)
-    for unit in units(next_config(directory), directory):
+    for unit in units(config, directory):
         write_whole(directory / "systemd" / unit.name, unit.text)
         click.echo(directory / "systemd" / unit.name)
 
@@ -116,6 +120,9 @@ def _init_server(directory: Path, name: str) -> None:
     from nodes.replication.datadir import initialise_server
     from ops.log.subprocess_reader import from_child
 
+    if not config_path(directory).exists():
+        remedy = "copy it there from another machine of the cluster, or omit --only to create a new cluster"
+        raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
     config = next_config(directory)
     server = config.server(name)
     exists = server.data.exists()
@@ -158,9 +165,9 @@ def validate(directory: Path, config_file: Path | None) -> None:
     configured_calendars(found)
     click.echo(f"ok: cluster {found.cluster_id}, {len(found.servers)} servers, "
                f"{count(len(found.faculties), 'faculty', 'faculties')}")  # fmt: skip
-    for note in filter(None, (reservation_note(found), cell_format_note(found))):
-        click.echo(note, err=True)
     path = config_path(directory.absolute()) if config_file is None else config_file
+    for note in filter(None, (reservation_note(found), cell_format_note(found), profile_note(path, os.environ))):
+        click.echo(note, err=True)
     if sets_nothing(path):
         click.echo(f"{path} is empty: using the defaults", err=True)
     if config_file is None and running_config(directory.absolute()) not in (None, found):

@@ -1,0 +1,36 @@
+"""The examples in the help of `aulario init` work on a new directory."""
+
+from __future__ import annotations
+
+import re
+import shutil
+
+import pytest
+
+from ops.cluster.configuration import init
+from tests.unit.ops.command import aulario
+
+EXAMPLES = re.findall(r"aulario init --dir \w+(.*)", init.help)
+
+
+@pytest.mark.parametrize("options", [options for options in EXAMPLES if "--only" not in options])
+def test_an_example_creates_a_cluster(tmp_path, options):
+    done = aulario("init", "--dir", tmp_path / "new", *options.split())
+    assert done.returncode == 0, done.stderr
+    assert (tmp_path / "new/server-a/data.mdb").exists()
+    assert (tmp_path / "new/systemd/aulario-server-a.service").exists() == ("--systemd" in options)
+
+
+def test_only_names_the_remedy_on_a_new_directory(tmp_path):
+    done = aulario("init", "--dir", tmp_path / "new", "--only", "b")
+    assert (done.returncode, "omit --only" in done.stderr, (tmp_path / "new").exists()) == (2, True, False)
+
+
+def test_systemd_creates_no_data_of_another_machine(tmp_path):
+    aulario("init", "--dir", tmp_path, "--faculties", 0)
+    for name in "ab":
+        shutil.rmtree(tmp_path / f"server-{name}")
+    assert aulario("init", "--dir", tmp_path, "--systemd").returncode == 0
+    assert list(tmp_path.glob("server-*")) == []
+    assert aulario("init", "--dir", tmp_path, "--only", "b", "--systemd").returncode == 0
+    assert [unit.name for unit in tmp_path.glob("systemd/*server*")] == ["aulario-server-b.service"]
