@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.lab.report.run_record import LoadSpec, RunRecord
+from ops.lab.report.run_record import AcceptanceResult, LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
 from ops.terminal.output import in_order
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
@@ -62,7 +62,7 @@ def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | Non
         "recoveries": [recovery._asdict() for recovery in model.recoveries],
         "strike": None if run is None else _strike(run, requests),
         "steps": [] if run is None else list(_steps(run, requests)),
-        "cases": [] if run is None else [asdict(case) for case in run.cases],
+        "cases": [] if run is None else [_case(case, run) for case in run.cases],
         "usage": [] if run is None else [
             _usage(item.process, asdict(item)) for item in sorted(run.usage, key=lambda item: in_order(item.process))
         ],
@@ -173,6 +173,7 @@ def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
     affected = [request for request in requests if request.term in terms and request.began_us is not None]
     return {
         "server": strike.server,
+        "epoch": strike.epoch,
         "first_reply_ms": strike.first_reply_ms,
         "requests": len(affected),
         "satisfied": sum(request.is_satisfied for request in affected),
@@ -182,6 +183,13 @@ def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
             for request in affected if request.began_us is not None and request.program_us is not None
         ),
     }  # fmt: skip
+
+
+def _case(case: AcceptanceResult, run: RunRecord) -> Plain:
+    """Return a case's result. CP8 counts as not measured if it was stored as met with an impossible recovery time."""
+    if case.name == "CP8" and case.is_met and run.strike is not None and run.strike.first_reply_ms is None:
+        case = replace(case, is_met=None, told={**case.told, "ms": None})
+    return asdict(case)
 
 
 def _steps(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Sequence
+import textwrap
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -19,6 +19,7 @@ from ops.lab.report.latency_reader import longest_log, read_requests
 from ops.lab.report.output_files import PAGE, write_files
 from ops.lab.report.room_counts import rooms_by_state
 from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_told
+from ops.lab.report.terminal_table3 import table3_lines
 from ops.lab.report.translations import LANGUAGES, words_of
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
@@ -27,6 +28,7 @@ from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, pri
 
 REPEAT = 3
 REPEAT_MAX = 1_000
+PIPED_WIDTH = 100
 
 
 @click.command()
@@ -86,8 +88,8 @@ def report(
         return data
 
     data = generate() if runs else from_child(directory, generate)
-    _print(data, language, output, only_table3)
     click.echo(f"written: {output_dir / PAGE} and the CSV tables in the same directory", err=True)
+    _print(data, language, output, only_table3)
     unmet = [case["name"] for case in data["cases"] if case["is_met"] is False]
     raise click.exceptions.Exit(REFUSED if unmet else OK)
 
@@ -127,33 +129,21 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
     if output == CSV:
         print_rows([dict(zip(table3.labels, row, strict=True)) for row in table3.rows], table3.labels, CSV)
         return
+    width = shutil.get_terminal_size((PIPED_WIDTH, 0)).columns
     if data["loads"]:
-        _print_table3(table3, words["table3"])
+        click.echo("\n".join(["", words["table3"], *table3_lines(table3, width)]))
     else:
         click.echo(words["no_timings"])
     if only_table3:
-        _print_table(tables.programs(data, words), words["by_program"])
         return
+    click.echo()
     _print_table(tables.legs(data, words), words["legs"])
     _print_table(tables.recoveries(data, words), words["recovery"])
     _print_table(tables.steps(data, words), words["stress"])
     for name, _, observed, verdict in tables.cases(data, words).rows:
-        click.echo(f"{name:<5} {verdict}: {observed}")
+        click.echo(textwrap.fill(f"{name:<5} {verdict}: {observed}", width, subsequent_indent=" " * 6))
     for message in tables.conclusions(data, words):
-        click.echo(message)
-
-
-def _print_table3(table: tables.ReportTable, title: str) -> None:
-    """Print the latency table, with each row's label on its own line because it is too long for a column."""
-    widths = [max(len(row[i]) for row in (table.labels, *table.rows)) + 2 for i in range(1, len(table.labels))]
-
-    def line(cells: Sequence[str]) -> str:
-        return "  " + "".join(f"{cell:<{width}}" for cell, width in zip(cells, widths, strict=True)).rstrip()
-
-    click.echo(f"{title}\n\n{line(table.labels[1:])}")
-    for measure, *cells in table.rows:
-        click.echo(f"{measure}\n{line(cells)}")
-    click.echo()
+        click.echo(textwrap.fill(message, width))
 
 
 def _print_table(table: tables.ReportTable, title: str) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
@@ -94,6 +94,19 @@ class LoadDriver:
 
     def _await_ready(self) -> None:
         self.cluster.supervisor.await_ready(lambda: unreadiness(observe(self.config)), HEALED_WITHIN_S)
+
+
+def first_result_after_failover(results: Sequence[FinalReply], killed_epoch: int, killed_us: int) -> int | None:
+    """Return when the first result of the killed primary's successor arrived, in µs since boot, or None.
+
+    A later epoch does not prove a failover, because dropping or readmitting a backup starts one too. Only the successor
+    can have decided a request that was first sent after the kill, so those requests identify its epoch.
+    """
+    epochs = [result.epoch for result in results if result.epoch is not None and result.began_us >= killed_us]
+    if not epochs or (takeover_epoch := min(epochs)) <= killed_epoch:
+        return None
+    first_us = min(result.began_us + result.us for result in results if (result.epoch or 0) >= takeover_epoch)
+    return first_us if first_us >= killed_us else None  # otherwise the killed server had already been replaced
 
 
 @contextmanager

@@ -58,7 +58,9 @@ class PrimaryKill:
     @property
     def first_reply_ms(self) -> float | None:
         """The time from the kill until a program received the first result from the new primary."""
-        return None if self.first_reply_us is None else (self.first_reply_us - self.killed_us) / 1_000
+        if self.first_reply_us is None or self.first_reply_us < self.killed_us:  # earlier versions could store this
+            return None
+        return (self.first_reply_us - self.killed_us) / 1_000
 
 
 @dataclass(slots=True, frozen=True)

@@ -81,11 +81,12 @@ def legs(figures: Plain, words: Words) -> ReportTable:
 
 
 def recoveries(figures: Plain, words: Words) -> ReportTable:
-    """Build the table of failovers and their phase durations. The first row also has the delay that programs saw."""
+    """Build the table of failovers and their phase durations. The kill's row has the delay that programs saw."""
     strike = figures["strike"]
+    after_kill = [recovery for recovery in figures["recoveries"] if strike and recovery["epoch"] > strike["epoch"]]
     rows = []
-    for number, recovery in enumerate(figures["recoveries"]):
-        seen = strike["first_reply_ms"] if strike and number == 0 else None
+    for recovery in figures["recoveries"]:
+        seen = strike["first_reply_ms"] if recovery in after_kill[:1] else None
         phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], seen)
         rows.append([str(recovery["epoch"]), recovery["primary"], *map(shown, phases)])
     return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)

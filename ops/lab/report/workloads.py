@@ -9,7 +9,7 @@ from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.lab.report.load_driver import LoadDriver
+from ops.lab.report.load_driver import LoadDriver, first_result_after_failover
 from ops.lab.report.run_record import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill
 from projections.rooms.history.latency import FinalReply
 
@@ -59,18 +59,20 @@ def strike(stage: LoadDriver) -> PrimaryKill:
     completed = 0
     killed_us = 0
 
-    def on_result(_result: FinalReply) -> None:
-        nonlocal completed, killed_us
+    def on_result(result: FinalReply) -> None:
+        nonlocal completed, killed_us, primary
         completed += 1
         if completed == STRUCK_REQUESTS // 2:
+            if result.epoch != primary["epoch"]:  # on a busy machine, the backup was dropped or has taken over
+                primary = stage.replaceable_primary()
             stage.kill(primary)
             killed_us = read_clock().boot_us
 
     results = stage.ask(requests, STRUCK_IN_FLIGHT, on_result)
     stage.heal(primary["name"])
-    later = [result.began_us + result.us for result in results if (result.epoch or 0) > primary["epoch"]]
+    first_reply_us = first_result_after_failover(results, primary["epoch"], killed_us)
     terms = list(dict.fromkeys(pending.request.term or "" for pending in requests))
-    return PrimaryKill(primary["name"], primary["epoch"], killed_us, min(later, default=None), terms)
+    return PrimaryKill(primary["name"], primary["epoch"], killed_us, first_reply_us, terms)
 
 
 def step_requests(in_flight: int) -> int:
