@@ -105,7 +105,7 @@ def restore(target: Path, directory: Path) -> None:
         if (numbers := target / PROGRAMS / str(faculty.id)).exists():
             faculty.data.mkdir(parents=True, exist_ok=True)
             shutil.copy(numbers, faculty.data / PROGRAMS_FILE)
-    write_whole(config_path(directory), render(config, directory))
+    write_whole(config_path(directory), render(config, directory, for_editing=True))
     click.echo(f"{directory}: cluster {config.cluster_id}, {count(complete.seq, 'event')}")
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     click.echo(f"next: {start}", err=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
 from collections.abc import Iterator, Mapping
@@ -14,9 +15,10 @@ import click
 from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN, ClusterConfig
+from nodes.config.file import profile_note
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
-from ops.cluster.directory import is_cluster, next_config, prepare
+from ops.cluster.directory import config_path, is_cluster, next_config, prepare
 from ops.cluster.faculties.control_socket import ControlSocket
 from ops.cluster.faculties.provisioning import FacultyProvisioner
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
@@ -151,7 +153,8 @@ def up(
         refuse_others(config, found, file, directory)
     if engine and config.engine is None:
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
-    for note in filter(None, (reservation_note(config), cell_format_note(config))):
+    unused_profile = None if profile else profile_note(config_path(directory.absolute()), os.environ)
+    for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
         click.echo(note, err=True)
     if observe:
         program_path()

@@ -23,7 +23,7 @@ from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.lab.consistency_check import at_rest, until
 from ops.lab.reference_load import draw_load
-from ops.lab.report.load_driver import LoadDriver, opened_stage
+from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, opened_stage
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import opened
@@ -128,15 +128,14 @@ def run_load(stage: LoadDriver, wishes: Sequence[RequestToSend]) -> float | None
         if next(numbers) == half:
             stage.kill(primary)
             killed_us = read_clock().boot_us
-            stage.journal.await_epoch_after(primary["epoch"])
             click.echo(
                 f"killed server {primary['name']} (pid {primary['pid']}), the primary, after {half} results", err=True
             )
 
-    stage.ask(wishes, len(stage.config.faculties), on_result)
+    results = stage.ask(wishes, len(stage.config.faculties), on_result)
     stage.heal(primary["name"])
-    first = stage.journal.new_result
-    return None if first is None else round((first.boot_us - killed_us) / 1_000, 1)
+    first_us = first_result_after_failover(results, primary["epoch"], killed_us)
+    return None if first_us is None else round((first_us - killed_us) / 1_000, 1)
 
 
 def summarise(stage: LoadDriver, failover_ms: float | None) -> dict[str, Any]:

@@ -31,7 +31,7 @@ from ops.terminal.output import JSON, TABLE, output_option
 SEEDS: Final = 100
 
 
-class _CommaSeparatedSet(click.ParamType[Any]):
+class _CommaSeparatedSet(click.ParamType):  # type: ignore[type-arg]  # not generic in click 8.1
     """A click parameter type that parses a comma-separated list into a frozenset."""
 
     def __init__(self, each: click.ParamType[Any]) -> None:
