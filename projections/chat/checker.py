@@ -14,9 +14,9 @@ from projections.chat.group_membership import NAME
 
 def check_registry(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every invariant violation in a committed log. `batches` must start at the first event."""
-    past = MembershipChecker()
+    checker = MembershipChecker()
     for batch in batches:
-        yield from past.broken_by(batch)
+        yield from checker.broken_by(batch)
 
 
 class MembershipChecker:
@@ -46,7 +46,7 @@ class MembershipChecker:
             case "GroupDestroyed", str(group), _:
                 yield from self._check_groups_exist([group])
                 self._groups.discard(group)
-                for user in [user for user, own in self._memberships.items() if group in own]:
+                for user in [user for user, user_groups in self._memberships.items() if group in user_groups]:
                     yield from self._set_groups(user, self._memberships[user] - {group})
             case "UserCreated", str(user), tuple(groups):
                 yield from self._check_groups_exist(groups)

@@ -122,11 +122,11 @@ class GroupRegistry:
     def decide(self, command: RegistryCommand, now_us: int) -> Decision:
         if isinstance(command.request, Confirm):
             return ReadResult(RegistryAnswer(OK, epoch=self.epoch))
-        found = self._decide(command.request)
-        if isinstance(found, RegistryAnswer):
-            return ReadResult(found)  # an error depends on the state too, so it must wait until that is committed
-        epoch = found.epoch if isinstance(found, EpochBegun) else 0
-        return Accepted((event_of(found, command.actor),), RegistryAnswer(OK, epoch=epoch))
+        outcome = self._decide(command.request)
+        if isinstance(outcome, RegistryAnswer):
+            return ReadResult(outcome)  # an error depends on the state too, so it must wait until that is committed
+        epoch = outcome.epoch if isinstance(outcome, EpochBegun) else 0
+        return Accepted((event_of(outcome, command.actor),), RegistryAnswer(OK, epoch=epoch))
 
     def _decide(self, request: Request) -> Record | RegistryAnswer:
         """Return the event that a request causes, or the reply if it causes none."""
@@ -136,41 +136,52 @@ class GroupRegistry:
                     return _DONE
                 return GroupCreated(group) if len(self.groups) < GROUPS_MAX else _limit_reached(f"{GROUPS_MAX} groups")
             case DestroyGroup(group):
-                if group not in self.groups:
-                    return _DONE
-                left = min((user for user in self.groups[group] if len(self.users[user]) == 1), default=None)
-                return GroupDestroyed(group) if left is None else _last_group(left, group)
+                return self._destroy_group(group)
             case CreateUser(user, groups):
                 return self._create_user(user, tuple(dict.fromkeys(groups)))
             case DestroyUser(user):
                 return UserDestroyed(user) if user in self.users else _DONE
             case Join(user, group):
-                if outcome := self._refuse_unknown(user, [group]):
-                    return outcome
-                if group in self.users[user]:
-                    return _DONE
-                has_room = len(self.users[user]) < GROUPS_OF_USER_MAX
-                return Joined(user, group) if has_room else _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
+                return self._join(user, group)
             case Leave(user, group):
-                if outcome := self._refuse_unknown(user, [group]):
-                    return outcome
-                if group not in self.users[user]:
-                    return _DONE
-                return Left(user, group) if len(self.users[user]) > 1 else _last_group(user, group)
+                return self._leave(user, group)
             case BeginEpoch(life):
-                known = self._epochs_by_run.get(life)
-                return EpochBegun(self.epoch + 1, life) if known is None else RegistryAnswer(OK, epoch=known)
+                if life in self._epochs_by_run:
+                    return RegistryAnswer(OK, epoch=self._epochs_by_run[life])
+                return EpochBegun(self.epoch + 1, life)
             case Confirm():
                 raise AssertionError("Confirm must be handled by decide()")
 
+    def _destroy_group(self, group: str) -> Record | RegistryAnswer:
+        if group not in self.groups:
+            return _DONE
+        stranded_user = min((user for user in self.groups[group] if len(self.users[user]) == 1), default=None)
+        return GroupDestroyed(group) if stranded_user is None else _last_group(stranded_user, group)
+
+    def _join(self, user: str, group: str) -> Record | RegistryAnswer:
+        if refusal := self._refuse_unknown(user, [group]):
+            return refusal
+        if group in self.users[user]:
+            return _DONE
+        if len(self.users[user]) >= GROUPS_OF_USER_MAX:
+            return _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
+        return Joined(user, group)
+
+    def _leave(self, user: str, group: str) -> Record | RegistryAnswer:
+        if refusal := self._refuse_unknown(user, [group]):
+            return refusal
+        if group not in self.users[user]:
+            return _DONE
+        return Left(user, group) if len(self.users[user]) > 1 else _last_group(user, group)
+
     def _create_user(self, user: str, groups: tuple[str, ...]) -> Record | RegistryAnswer:
-        known = self.users.get(user)
-        if known is not None:
-            if known.issuperset(groups):
+        current_groups = self.users.get(user)
+        if current_groups is not None:
+            if current_groups.issuperset(groups):
                 return _DONE
             return RegistryAnswer(EXISTS, f"user {user} already exists with different groups; use join to add a group")
-        if outcome := self._refuse_unknown(None, groups):
-            return outcome
+        if refusal := self._refuse_unknown(None, groups):
+            return refusal
         if not groups:
             return RegistryAnswer(LAST_GROUP, f"user {user} must belong to at least one group")
         if len(groups) > GROUPS_OF_USER_MAX:
@@ -226,11 +237,11 @@ class GroupRegistry:
         return tuple(sorted(self.groups)), users, tuple(self._epochs_by_run.items())
 
     def restore(self, plain: Any) -> None:
-        groups, users, lives = plain
+        groups, users, epochs_by_run = plain
         self.groups = {group: set() for group in groups}
-        for user, of_user in users:
-            self.record(UserCreated(user, of_user))
-        for life, epoch in lives:
+        for user, user_groups in users:
+            self.record(UserCreated(user, user_groups))
+        for life, epoch in epochs_by_run:
             self.record(EpochBegun(epoch, life))
 
 

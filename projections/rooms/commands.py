@@ -106,10 +106,10 @@ class Reserve(NamedTuple):
 
     def asks_like(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring `checks`, `hold_ms`, `planned` and `accept`."""
-        return other is not None and self[:_TREATMENT] == other[:_TREATMENT]
+        return other is not None and self[:_FIRST_OPTION_INDEX] == other[:_FIRST_OPTION_INDEX]
 
 
-_TREATMENT: Final = Reserve._fields.index("checks")
+_FIRST_OPTION_INDEX: Final = Reserve._fields.index("checks")
 
 
 class Answer(NamedTuple):

@@ -30,20 +30,22 @@ def allocations_after(
     for fields in event.changes:
         changes.setdefault((fields[0], fields[1]), []).append(PlacementMoved(*fields))
     amendments = {(fields[0], fields[1]): Amended(*fields) for fields in event.amendments}
-    scope, found = Times.during(event.at), {}
+    scope, allocations = Times.during(event.at), {}
     for key in (*changes, *(key for key in amendments if key not in changes)):
-        before, placements = current(key)
-        fit = before
-        if (amended := amendments.get(key)) is not None:
-            fit = before._replace(seats=amended.seats, hours=amended.hours, weeks=amended.weeks)
-            placements = rescheduled(placements, before.times, fit.times)
+        old_requirements, placements = current(key)
+        requirements = old_requirements
+        if (amendment := amendments.get(key)) is not None:
+            requirements = old_requirements._replace(
+                seats=amendment.seats, hours=amendment.hours, weeks=amendment.weeks
+            )
+            placements = rescheduled(placements, old_requirements.times, requirements.times)
         moves = []
         for _, _, room, to, hours, weeks, as_lab in changes.get(key, ()):
             times = Times.during([(hours, weeks)]) if hours or weeks else scope
-            move = move_during(placements, fit.times, room, to, times)
+            move = move_during(placements, requirements.times, room, to, times)
             moves.append(move._replace(as_lab=as_lab) if room is None else move)
-        found[key] = CorrectedAllocation(fit, moved(placements, moves), tuple(moves))
-    return found
+        allocations[key] = CorrectedAllocation(requirements, moved(placements, moves), tuple(moves))
+    return allocations
 
 
 def closure_scopes(event: Corrected, catalog: Catalog) -> dict[int, Times]:
@@ -57,8 +59,8 @@ def closure_scopes(event: Corrected, catalog: Catalog) -> dict[int, Times]:
 
 def closures_after(event: Corrected, catalog: Catalog, current: Callable[[int], Times]) -> dict[int, Times]:
     """Return the times at which each single room that an event closes or reopens is closed afterwards."""
-    closing = catalog.mask((*event.closed, *(room for room, closes, _, _ in event.closures if closes)))
+    closing_rooms = catalog.mask((*event.closed, *(room for room, closes, _, _ in event.closures if closes)))
     return {
-        room: current(room) | scope if closing >> room & 1 else current(room) - scope
+        room: current(room) | scope if closing_rooms >> room & 1 else current(room) - scope
         for room, scope in closure_scopes(event, catalog).items()
     }

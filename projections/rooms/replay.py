@@ -21,8 +21,8 @@ class VerifiedReplay:
         # the settings affect decisions only, and a replay makes none
         self.state = Fold([RoomsMachine(default_catalog())])
         self.history = RequestHistory()
-        self._epochs = LogInvariantChecker()
-        self._rooms = RoomsChecker()
+        self._log_checker = LogInvariantChecker()
+        self._rooms_checker = RoomsChecker()
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Apply the next batches, or return the first rule that they break; the replay cannot continue after that.
@@ -30,27 +30,33 @@ class VerifiedReplay:
         Each stage runs over all the batches before the next one starts, which is about a third faster than taking each
         batch through all stages. Raise UnknownEvent for an event written by a newer version.
         """
-        first_broken = None
-        stages = _check_encoding, self._epochs.broken_by, self._rooms.broken_by, self.state.apply, self.history.apply
+        first_violation = None
+        stages = (
+            _check_encoding,
+            self._log_checker.broken_by,
+            self._rooms_checker.broken_by,
+            self.state.apply,
+            self.history.apply,
+        )
         for stage in stages:
             for index, batch in enumerate(batches):
                 try:
-                    broken = next(iter(stage(batch) or ()), None)
+                    violation = next(iter(stage(batch) or ()), None)
                 except (AssertionError, AttributeError, LookupError, TypeError, ValueError) as error:
                     # Hashes can be recomputed, so a forged event may have a valid hash and any content.
-                    broken = BrokenRule(self._failed_seq(batch), "state", f"the event cannot be applied ({error!r})")
+                    violation = BrokenRule(self._failed_seq(batch), "state", f"the event cannot be applied ({error!r})")
                 except EventNotApplicable as error:
-                    broken = BrokenRule(self.state.seq, "state", f"the event cannot be applied ({error.args[0]})")
+                    violation = BrokenRule(self.state.seq, "state", f"the event cannot be applied ({error.args[0]})")
                 except UnknownEvent as error:
                     raise UnknownEvent(f"{error.args[0]} (seq {self._failed_seq(batch)})") from None
-                if broken is not None:
-                    first_broken, batches = broken, batches[:index]
+                if violation is not None:
+                    first_violation, batches = violation, batches[:index]
                     break
-        return first_broken
+        return first_violation
 
     def _failed_seq(self, batch: Batch) -> int:
         """Return the sequence number of the event in `batch` at which the replay failed, or else of its first event."""
-        positions = self.history.seq, self.state.seq, self._rooms.seq
+        positions = self.history.seq, self.state.seq, self._rooms_checker.seq
         return next((seq for seq in positions if batch.first_seq <= seq <= batch.last_seq), batch.first_seq)
 
 

@@ -153,16 +153,16 @@ MUTANTS = {
                               - (self.first.toordinal() - 1) // 7 + 1)],
     "a closure replaces the last": [(write_model, "closures_after", _ignore_closure_times)],
     "closures do not block": [(Term, "add_closure", lambda *_: None)],
-    "week 1 moves": [(term_dates, "_moved_week_one", lambda *_: None)],
+    "week 1 moves": [(term_dates, "_moved_week_one_reason", lambda *_: None)],
     "new dates are not checked": [
-        (term_dates, "_conflict", lambda *_: None),
+        (term_dates, "_conflict_reason", lambda *_: None),
         (Term, "set_calendar", lambda self, calendar, _: setattr(self.timetable, "calendar", calendar)),
     ],
     "amended times are not checked": [
         (corrections._Correction, "_apply_amendment", lambda *_: None),
         (corrections._Correction, "_verify", lambda *_: None),
     ],
-    "extra rooms are added": [(requested_changes, "_granted", lambda _: 9)],
+    "extra rooms are added": [(requested_changes, "_granted_count", lambda _: 9)],
     "a faculty takes kept rooms": [(requested_changes, "is_operator", lambda _: True)],
 }  # fmt: skip
 

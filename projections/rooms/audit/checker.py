@@ -47,7 +47,7 @@ class _CheckerCatalog(NamedTuple):
     """The checker's own view of a catalog.
 
     `order` lists the room ids in catalog order. `kinds` maps each individual room to `classroom` or `lab`, `parts` maps
-    each joined room (several rooms used as one) to its parts, and `keepers` holds the ids of the faculties that each
+    each joined room (several rooms used as one) to its parts, and `owners` holds the ids of the faculties that each
     room is reserved for.
     """
 
@@ -57,7 +57,7 @@ class _CheckerCatalog(NamedTuple):
     labs: Set[str]
     seats: dict[str, int]
     labels: dict[str, Set[str]]
-    keepers: dict[str, set[int]]
+    owners: dict[str, set[int]]
 
 
 @dataclass(slots=True)
@@ -81,13 +81,13 @@ class _Allocation:
     single_classrooms: list[str] = field(default_factory=list)
     single_labs: list[str] = field(default_factory=list)
 
-    def every_room(self) -> list[str]:
+    def single_rooms(self) -> list[str]:
         return self.single_classrooms + self.single_labs
 
-    def meets(self, other: _Allocation) -> bool:
+    def overlaps(self, other: _Allocation) -> bool:
         """Return whether the two allocations overlap in time."""
-        never_together = self.weeks and other.weeks and not self.weeks & other.weeks
-        return not never_together and bool(self.slots & other.slots)
+        in_different_weeks = self.weeks and other.weeks and not self.weeks & other.weeks
+        return not in_different_weeks and bool(self.slots & other.slots)
 
     def booking(self) -> CheckedBooking:
         rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), times_of(*self.times))
@@ -121,11 +121,11 @@ class _Allocations(dict[Transaction, _Allocation]):
 
     def take(self, transaction: Transaction) -> _Allocation | None:
         """Remove and return an allocation."""
-        taken = self.pop(transaction, None)
-        if taken is not None and not taken.slots:
-            self.classrooms -= len(taken.single_classrooms)
-            self.labs -= len(taken.single_labs)
-        return taken
+        allocation = self.pop(transaction, None)
+        if allocation is not None and not allocation.slots:
+            self.classrooms -= len(allocation.single_classrooms)
+            self.labs -= len(allocation.single_labs)
+        return allocation
 
 
 @dataclass(slots=True)
@@ -145,22 +145,22 @@ class _Term:
     dated: DatedOccupancy | None = None
     """Replaces `free`, `closed` and `shared` once the term has dates or a correction in version 2."""
 
-    def live(self) -> list[_Allocation]:
+    def active_allocations(self) -> list[_Allocation]:
         return [*self.held.values(), *self.confirmed.values()]
 
     def can_share(self, room: str, allocation: _Allocation) -> bool:
         """Return whether a room that others use at some hours is free at the allocation's hours."""
-        return bool(allocation.slots and room in self.shared) and not any(map(allocation.meets, self.shared[room]))
+        return bool(allocation.slots and room in self.shared) and not any(map(allocation.overlaps, self.shared[room]))
 
-    def give_back(self, transaction: Transaction, allocation: _Allocation) -> None:
+    def free_rooms_of(self, transaction: Transaction, allocation: _Allocation) -> None:
         """Free an allocation's rooms. A room that is allocated by the hour is free when its last allocation ends."""
         if self.dated is not None:
             del self.dated.bookings[transaction]
             return
-        for room in allocation.every_room():
-            others = [earlier for earlier in self.shared.pop(room, ()) if earlier is not allocation]
-            if others:
-                self.shared[room] = others
+        for room in allocation.single_rooms():
+            remaining = [other for other in self.shared.pop(room, ()) if other is not allocation]
+            if remaining:
+                self.shared[room] = remaining
             else:
                 self.free.add(room)
 
@@ -173,7 +173,7 @@ class _ReceiptEvent(NamedTuple):
 
     epoch: int
     hash: str
-    named: ReceiptMatchKey
+    match_key: ReceiptMatchKey
     names: Mapping[str, str]
 
 
@@ -183,14 +183,14 @@ def check_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = ()) -> list
     Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
     rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar and reference.
     """
-    seen_all = list(observed)
-    checker = RoomsChecker({seen.seq for seen in seen_all})
+    observations = list(observed)
+    checker = RoomsChecker({observation.seq for observation in observations})
     for batch in batches:
         checker.broken_by(batch)
         if len(checker.violations) >= VIOLATIONS_MAX:
             return checker.violations
-    for seen in seen_all:
-        checker.check_seen(seen)
+    for observation in observations:
+        checker.check_seen(observation)
     return checker.violations
 
 
@@ -206,15 +206,15 @@ class RoomsChecker:
         """The event that is being checked."""
         self._catalogs: dict[str, _CheckerCatalog] = {}
         self._terms: dict[int, _Term] = {}
-        self._names: set[str] = set()
-        self._term_of: dict[Transaction, _Term] = {}
+        self._term_names: set[str] = set()
+        self._term_by_transaction: dict[Transaction, _Term] = {}
         self._receipts = receipts
         self._opened_seq = 0
-        self._seen_events: dict[int, _ReceiptEvent] = {}
+        self._receipt_events: dict[int, _ReceiptEvent] = {}
 
     def broken_by(self, batch: Batch) -> list[BrokenRule]:
         """Check the next batch, and return the rules that it breaks. They are also added to `violations`."""
-        known = len(self.violations)
+        first_new = len(self.violations)
         for entry in batch.entries:
             self.seq = batch.first_seq + entry.offset
             if entry.application == NAME:
@@ -222,38 +222,40 @@ class RoomsChecker:
                 try:
                     self._apply(record, entry, batch)
                 except (KeyError, IndexError) as missing:
-                    self._broken("reference", f"{entry.type} refers to {missing}, which no earlier event defines")
+                    self._report("reference", f"{entry.type} refers to {missing}, which no earlier event defines")
                 if len(self.violations) >= VIOLATIONS_MAX:
                     break
             elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
-                self._extend(entry.body[0])
-        return self.violations[known:]
+                self._extend_deadlines(entry.body[0])
+        return self.violations[first_new:]
 
     def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
         if not self._is_authorized(entry, record):
-            self._broken("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
+            self._report("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
         if type(record) in _TRANSACTION_EVENTS:
-            self._transaction(record, entry, batch)
+            self._apply_transaction_event(record, entry, batch)
             return
         match record:
             case events.CatalogAdopted():
                 self._catalogs[record.catalog_id] = _catalog_of(record)
             case events.TermOpened():
-                self._open(record)
-                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, record.term))
+                self._open_term(record)
+                self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, record.term))
             case events.TermRelisted():
                 self._relist(record)
-                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
+                self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
-                self._dated(self._terms[record.number]).set_dates(record)
-                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
+                self._dated_occupancy(self._terms[record.number]).set_dates(record)
+                self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
                 term = self._terms[record.number]
                 if entry.version == 1 and term.dated is None:
                     self._correct(record)
                 else:
                     self._correct_dated(term, record, is_operator=events.is_operator(entry.actor))
-                self._keep_if_seen(batch, ReceiptMatchKey(SETTLED, term.name, self._changes(record)), term.names)
+                self._remember_for_receipt(
+                    batch, ReceiptMatchKey(SETTLED, term.name, self._changes_by_id(record)), term.names
+                )
             case events.TermClosed():
                 self._close_term(record, batch)
 
@@ -262,30 +264,34 @@ class RoomsChecker:
             return self._opened_seq == self.seq - 1  # configured dates apply only when a term opens
         if type(record) is events.Corrected and entry.version > 1 and not events.is_operator(entry.actor):
             term = self._terms[record.number]
-            arrivals = [(one[0], term.rooms.order[to]) for one in record.changes if (to := one[3]) is not None]
+            arrivals = [(change[0], term.rooms.order[to]) for change in record.changes if (to := change[3]) is not None]
             return (
-                all(entry.actor == events.faculty_actor(one[0]) for one in (*record.changes, *record.amendments))
+                all(entry.actor == events.faculty_actor(change[0]) for change in (*record.changes, *record.amendments))
                 and not (record.closed or record.reopened or record.closures)
                 and all(_is_open_to(term, room, faculty_id) for faculty_id, room in arrivals)
             )
         return _may_cause(entry.actor, record)
 
-    def _dated(self, term: _Term) -> DatedOccupancy:
+    def _dated_occupancy(self, term: _Term) -> DatedOccupancy:
         if term.dated is None:
-            term.dated = DatedOccupancy(term.rooms.parts, term.closed, self._broken)
+            term.dated = DatedOccupancy(term.rooms.parts, term.closed, self._report)
             for transaction, allocation in (*term.held.items(), *term.confirmed.items()):
                 term.dated.add(transaction, allocation.booking())
         return term.dated
 
     def _correct_dated(self, term: _Term, corrected: events.Corrected, *, is_operator: bool) -> None:
-        dated = self._dated(term)
-        amended = [] if is_operator else [(one[0], transaction_id_of(one[1])) for one in corrected.amendments]
-        before = {transaction: dict(dated.bookings[transaction].rooms) for transaction in amended}
+        dated = self._dated_occupancy(term)
+        amended = (
+            []
+            if is_operator
+            else [(amendment[0], transaction_id_of(amendment[1])) for amendment in corrected.amendments]
+        )
+        rooms_before = {transaction: dict(dated.bookings[transaction].rooms) for transaction in amended}
         for transaction in sorted(dated.correct(corrected, term.rooms.order)):
             booking = dated.bookings[transaction]
-            for room, times in booking.rooms.items() if transaction in before else ():
-                if times & ~before[transaction].get(room, 0) and not _is_open_to(term, room, transaction[0]):
-                    self._broken("actor", f"{name_of(transaction)} extends its use of the reserved room {room}")
+            for room, times in booking.rooms.items() if transaction in rooms_before else ():
+                if times & ~rooms_before[transaction].get(room, 0) and not _is_open_to(term, room, transaction[0]):
+                    self._report("actor", f"{name_of(transaction)} extends its use of the reserved room {room}")
             as_labs = sorted(booking.as_labs)
             allocation = _Allocation(
                 term.number,
@@ -297,81 +303,93 @@ class RoomsChecker:
             self._occupy(term, transaction, allocation)
             term.confirmed.put(transaction, allocation)
 
-    def _open(self, opened: events.TermOpened) -> None:
+    def _open_term(self, opened: events.TermOpened) -> None:
         rooms = self._catalogs[opened.catalog_id]
-        if opened.term in self._names:
-            self._broken("one-outcome", f"term {opened.term!r} is opened twice")
-        self._names.add(opened.term)
+        if opened.term in self._term_names:
+            self._report("one-outcome", f"term {opened.term!r} is opened twice")
+        self._term_names.add(opened.term)
         self._opened_seq = self.seq
         self._terms[opened.number] = _Term(opened.term, opened.number, rooms, set(rooms.kinds))
 
     def _relist(self, relisted: events.TermRelisted) -> None:
         term, rooms = self._terms[relisted.number], self._catalogs[relisted.catalog_id]
-        before, term.rooms = term.rooms, rooms
-        names = {before.order[position]: rooms.order[position] for position in relisted.renamed}
-        term.names |= {old: names.get(now, now) for old, now in term.names.items()} | names
+        old_catalog, term.rooms = term.rooms, rooms
+        names = {old_catalog.order[position]: rooms.order[position] for position in relisted.renamed}
+        term.names |= {old: names.get(new_name, new_name) for old, new_name in term.names.items()} | names
         term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
         term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
         term.free = rooms.kinds.keys() - term.closed
         if term.dated is not None:
             term.dated.relist(names, rooms.parts, rooms.kinds)
-        for allocation in term.live():
+        for allocation in term.active_allocations():
             for room in (*allocation.classrooms, *allocation.labs, *allocation.mobile):
-                now = names.get(room, room)
-                was = before.kinds.get(room), _renamed(before.parts.get(room, ()), names), before.order.index(room)
-                if now not in rooms.order or was != (
-                    rooms.kinds.get(now), rooms.parts.get(now, ()), rooms.order.index(now)
+                new_name = names.get(room, room)
+                old_definition = (
+                    old_catalog.kinds.get(room),
+                    _renamed(old_catalog.parts.get(room, ()), names),
+                    old_catalog.order.index(room),
+                )
+                if new_name not in rooms.order or old_definition != (
+                    rooms.kinds.get(new_name),
+                    rooms.parts.get(new_name, ()),
+                    rooms.order.index(new_name),
                 ):
-                    self._broken("conservation", f"room {room} is in use but changed or missing in the new catalog")
+                    self._report("conservation", f"room {room} is in use but changed or missing in the new catalog")
             allocation.rename(names)
-            term.free.difference_update(allocation.every_room())
+            term.free.difference_update(allocation.single_rooms())
         self._check_conservation(term)
 
     def _correct(self, corrected: events.Corrected) -> None:
         """Apply a correction: free all rooms of the affected allocations, then assign their new rooms."""
         term = self._terms[corrected.number]
         order, parts = term.rooms.order, term.rooms.parts
-        moved: dict[Transaction, dict[str, str | None]] = {}
+        moves_by_transaction: dict[Transaction, dict[str, str | None]] = {}
         for faculty_id, request_id, position, to in map(events.Moved._make, corrected.changes):
-            changed = moved.setdefault((faculty_id, transaction_id_of(request_id)), {})
-            changed[order[position]] = None if to is None else order[to]
-        for transaction in moved:
-            term.give_back(transaction, term.confirmed[transaction])
+            moves = moves_by_transaction.setdefault((faculty_id, transaction_id_of(request_id)), {})
+            moves[order[position]] = None if to is None else order[to]
+        for transaction in moves_by_transaction:
+            term.free_rooms_of(transaction, term.confirmed[transaction])
         reopened, closed = (
-            {single for position in positions for single in parts.get(order[position], (order[position],))}
+            {part for position in positions for part in parts.get(order[position], (order[position],))}
             for positions in (corrected.reopened, corrected.closed)
         )
         term.free |= term.closed & reopened
         term.closed -= reopened
         for room in closed - term.free - term.closed:
-            self._broken("double-grant", f"room {room} is closed while in use")
+            self._report("double-grant", f"room {room} is closed while in use")
         term.free -= closed
         term.closed |= closed
-        for transaction, rooms in moved.items():
-            old = term.confirmed[transaction]
-            if not rooms.keys() <= {*old.classrooms, *old.labs, *old.mobile}:
-                self._broken("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
-            as_labs = [rooms.get(room, room) for room in (*old.labs, *old.mobile)]
-            corrected_one = _Allocation(
-                old.term,
-                tuple(now for room in old.classrooms if (now := rooms.get(room, room)) is not None),
-                tuple(room for room in as_labs if room is not None and self._is_lab(term, room)),
-                tuple(room for room in as_labs if room is not None and not self._is_lab(term, room)),
-                old.deadline_us,
-                old.slots,
-                old.weeks,
-                old.times,
-                old.granted,
+        for transaction, rooms in moves_by_transaction.items():
+            previous = term.confirmed[transaction]
+            if not rooms.keys() <= {*previous.classrooms, *previous.labs, *previous.mobile}:
+                self._report("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
+            as_labs = [rooms.get(room, room) for room in (*previous.labs, *previous.mobile)]
+            allocation = _Allocation(
+                term=previous.term,
+                classrooms=tuple(
+                    new_name for room in previous.classrooms if (new_name := rooms.get(room, room)) is not None
+                ),
+                labs=tuple(room for room in as_labs if room is not None and self._is_lab(term, room)),
+                mobile=tuple(room for room in as_labs if room is not None and not self._is_lab(term, room)),
+                deadline_us=previous.deadline_us,
+                slots=previous.slots,
+                weeks=previous.weeks,
+                times=previous.times,
+                granted=previous.granted,
             )
-            self._occupy(term, transaction, corrected_one)
-            term.confirmed.put(transaction, corrected_one)
+            self._occupy(term, transaction, allocation)
+            term.confirmed.put(transaction, allocation)
         self._check_conservation(term)
 
-    def _changes(self, corrected: events.Corrected) -> tuple[Any, ...]:
+    def _changes_by_id(self, corrected: events.Corrected) -> tuple[Any, ...]:
         order = self._terms[corrected.number].rooms.order
         return tuple(
-            (one[0], transaction_id_of(one[1]), *("" if room is None else order[room] for room in (one[2], one[3])))
-            for one in corrected.changes
+            (
+                change[0],
+                transaction_id_of(change[1]),
+                *("" if room is None else order[room] for room in (change[2], change[3])),
+            )
+            for change in corrected.changes
         )
 
     def _is_lab(self, term: _Term, room: str) -> bool:
@@ -380,33 +398,33 @@ class RoomsChecker:
     def _close_term(self, closed: events.TermClosed, batch: Batch) -> None:
         term = self._terms.pop(closed.number)
         for transaction in (*term.held, *term.ended):
-            if self._term_of.get(transaction) is term:
-                del self._term_of[transaction]
-        active = term.confirmed.values()
-        classrooms = sum(len(allocation.single_classrooms) for allocation in active)
-        counts = classrooms, sum(len(allocation.single_labs) for allocation in active), len(term.held)
-        self._keep_if_seen(batch, ReceiptMatchKey("TermClosed", term.name, counts))
+            if self._term_by_transaction.get(transaction) is term:
+                del self._term_by_transaction[transaction]
+        allocations = term.confirmed.values()
+        classrooms = sum(len(allocation.single_classrooms) for allocation in allocations)
+        counts = classrooms, sum(len(allocation.single_labs) for allocation in allocations), len(term.held)
+        self._remember_for_receipt(batch, ReceiptMatchKey("TermClosed", term.name, counts))
 
-    def _transaction(self, record: Any, entry: LogEntry, batch: Batch) -> None:
+    def _apply_transaction_event(self, record: Any, entry: LogEntry, batch: Batch) -> None:
         transaction, kind = (record.faculty_id, transaction_id_of(entry.request_id)), type(record)
         if kind is events.Reserved or kind is events.Denied:
-            if transaction in self._term_of:
-                self._broken("one-outcome", f"{name_of(transaction)} is decided a second time")
-            term = self._term_of[transaction] = self._terms[record.term]
+            if transaction in self._term_by_transaction:
+                self._report("one-outcome", f"{name_of(transaction)} is decided a second time")
+            term = self._term_by_transaction[transaction] = self._terms[record.term]
         else:
-            term = self._term_of[transaction]
+            term = self._term_by_transaction[transaction]
         if kind is events.Reserved:
             self._reserve(term, transaction, record, batch.ts_us + record.hold_ms * 1_000)
         elif kind is events.Denied:
-            self._end(term, transaction)
-            self._keep_if_seen(batch, ReceiptMatchKey("Denied", transaction))
+            self._mark_ended(term, transaction)
+            self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
         elif (released := term.confirmed.take(transaction)) is None:
-            self._broken("one-outcome", f"{name_of(transaction)} is released but not confirmed")
+            self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
         else:
-            term.give_back(transaction, released)
-            self._keep_if_seen(batch, ReceiptMatchKey("Released", transaction))
+            term.free_rooms_of(transaction, released)
+            self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
             self._check_conservation(term)
 
@@ -427,104 +445,111 @@ class RoomsChecker:
         if classrooms != reserved.asked_classrooms or labs != reserved.asked_labs:
             is_fewer = classrooms <= reserved.asked_classrooms and labs <= reserved.asked_labs
             if not (reserved.partial and is_fewer):
-                self._broken("conservation", f"{name_of(transaction)} is granted the wrong number of rooms")
+                self._report("conservation", f"{name_of(transaction)} is granted the wrong number of rooms")
         if reserved.seats or reserved.needs:
             needs = set(map(spelling, reserved.needs))
             for room in rooms:
                 if catalog.seats[room] < reserved.seats or not needs <= catalog.labels[room]:
-                    self._broken("conservation", f"room {room} does not have what {name_of(transaction)} needs")
-        if catalog.keepers:
-            for room in allocation.every_room():
-                if room in catalog.keepers and reserved.faculty_id not in catalog.keepers[room]:
-                    self._broken("conservation", f"room {room} of {name_of(transaction)} is kept for other faculties")
+                    self._report("conservation", f"room {room} does not have what {name_of(transaction)} needs")
+        if catalog.owners:
+            for room in allocation.single_rooms():
+                if room in catalog.owners and reserved.faculty_id not in catalog.owners[room]:
+                    self._report("conservation", f"room {room} of {name_of(transaction)} is kept for other faculties")
         term.held.put(transaction, allocation)
 
     def _occupy(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
         """Assign an allocation its rooms, which must be free. A joined room occupies each of its parts."""
         parts, labs, free = term.rooms.parts, term.rooms.labs, term.free
-        for rooms, single, as_labs in (
+        for rooms, single_rooms, as_labs in (
             (allocation.classrooms + allocation.mobile, allocation.single_classrooms, False),
             (allocation.labs, allocation.single_labs, True),
         ):
-            single += [part for room in rooms for part in parts.get(room, (room,))] if parts else rooms
-            for room in single:
+            single_rooms += [part for room in rooms for part in parts.get(room, (room,))] if parts else rooms
+            for room in single_rooms:
                 if (room in labs) != as_labs:
-                    self._broken("conservation", f"room {room} is granted as the wrong kind of room")
+                    self._report("conservation", f"room {room} is granted as the wrong kind of room")
                 if term.dated is not None and room in term.rooms.kinds:
                     continue
                 if room in free:
                     free.remove(room)
                 elif not term.can_share(room, allocation):
-                    self._broken("double-grant", f"room {room} is granted to {name_of(transaction)} but not free")
+                    self._report("double-grant", f"room {room} is granted to {name_of(transaction)} but not free")
                 if allocation.slots:
                     term.shared.setdefault(room, []).append(allocation)
 
     def _close_hold(self, term: _Term, transaction: Transaction, record: Any, batch: Batch) -> None:
         allocation, kind = term.held.take(transaction), type(record)
         if allocation is None:
-            self._broken("one-outcome", f"{kind.__name__} event for {name_of(transaction)}, which has no hold")
+            self._report("one-outcome", f"{kind.__name__} event for {name_of(transaction)}, which has no hold")
             return
-        self._end(term, transaction)
-        expired = kind is events.Expired
-        if expired != (batch.ts_us >= allocation.deadline_us):
-            late = "before" if expired else "at or after"
-            self._broken("expiry", f"{name_of(transaction)} is {kind.__name__} {late} its deadline")
+        self._mark_ended(term, transaction)
+        is_expired = kind is events.Expired
+        if is_expired != (batch.ts_us >= allocation.deadline_us):
+            timing = "before" if is_expired else "at or after"
+            self._report("expiry", f"{name_of(transaction)} is {kind.__name__} {timing} its deadline")
         if kind is not events.Confirmed:
-            term.give_back(transaction, allocation)
-            self._keep_if_seen(batch, ReceiptMatchKey(kind.__name__, transaction))
+            term.free_rooms_of(transaction, allocation)
+            self._remember_for_receipt(batch, ReceiptMatchKey(kind.__name__, transaction))
             return
         term.confirmed.put(transaction, allocation)
         if self._receipts:
-            self._keep_if_seen(batch, ReceiptMatchKey("Confirmed", transaction, allocation.by_kind()), term.names)
+            self._remember_for_receipt(
+                batch, ReceiptMatchKey("Confirmed", transaction, allocation.by_kind()), term.names
+            )
 
-    def _end(self, term: _Term, transaction: Transaction) -> None:
+    def _mark_ended(self, term: _Term, transaction: Transaction) -> None:
         if transaction in term.ended:
-            self._broken("one-outcome", f"{name_of(transaction)} has a second final result")
+            self._report("one-outcome", f"{name_of(transaction)} has a second final result")
         term.ended.add(transaction)
 
     def _check_conservation(self, term: _Term) -> None:
         if term.dated is not None:
             return  # it keeps no set of free rooms that could disagree with the allocations
         held, confirmed, labs = term.held, term.confirmed, len(term.rooms.labs)
-        unused = term.free | term.closed | term.shared.keys() if term.closed or term.shared else term.free
-        free_labs = len(unused & term.rooms.labs)
+        unused_rooms = term.free | term.closed | term.shared.keys() if term.closed or term.shared else term.free
+        free_labs = len(unused_rooms & term.rooms.labs)
         used_labs = held.labs + confirmed.labs
         if free_labs + used_labs != labs:
-            self._broken("conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}")
-        classrooms, free = len(term.rooms.kinds) - labs, len(unused) - free_labs
-        used = held.classrooms + confirmed.classrooms
-        if free + used != classrooms:
-            self._broken("conservation", f"{free} free classrooms and {used} in use do not add up to {classrooms}")
+            self._report("conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}")
+        classrooms, free_classrooms = len(term.rooms.kinds) - labs, len(unused_rooms) - free_labs
+        used_classrooms = held.classrooms + confirmed.classrooms
+        if free_classrooms + used_classrooms != classrooms:
+            self._report(
+                "conservation",
+                f"{free_classrooms} free classrooms and {used_classrooms} in use do not add up to {classrooms}",
+            )
 
-    def _extend(self, by_us: int) -> None:
+    def _extend_deadlines(self, by_us: int) -> None:
         for term in self._terms.values():
             for allocation in term.held.values():
                 allocation.deadline_us += by_us
 
-    def _keep_if_seen(self, batch: Batch, named: ReceiptMatchKey, names: Mapping[str, str] | None = None) -> None:
+    def _remember_for_receipt(
+        self, batch: Batch, match_key: ReceiptMatchKey, names: Mapping[str, str] | None = None
+    ) -> None:
         """Remember the current event if a client's receipt refers to it, so that `check_seen` can compare the two."""
         if self.seq in self._receipts:
             names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
-            self._seen_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), named, names)
+            self._receipt_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), match_key, names)
 
     def check_seen(self, seen: Seen) -> None:
         """Record a violation unless a result seen by a client matches the logged event's epoch, hash and content."""
         self.seq = seen.seq
-        event = self._seen_events.get(seen.seq)
-        named, claim = what_was_seen(seen), sentence_of(seen)
-        if event is None or event.named[:2] != named[:2]:
-            self._broken("receipt", f"{claim}, but the log has no such event there")
+        event = self._receipt_events.get(seen.seq)
+        match_key, claim = what_was_seen(seen), sentence_of(seen)
+        if event is None or event.match_key[:2] != match_key[:2]:
+            self._report("receipt", f"{claim}, but the log has no such event there")
         elif event.hash != seen.hash:
-            self._broken("receipt", f"{claim}, but the log has another hash")
+            self._report("receipt", f"{claim}, but the log has another hash")
         elif seen.epoch not in (None, event.epoch):
-            self._broken("receipt", f"{claim}, but the log has another epoch")
-        elif _renamed(event.named.what, event.names) != _renamed(named.what, event.names):
-            self._broken(
+            self._report("receipt", f"{claim}, but the log has another epoch")
+        elif _renamed(event.match_key.what, event.names) != _renamed(match_key.what, event.names):
+            self._report(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
             )
 
-    def _broken(self, rule: str, sentence: str) -> None:
-        self.violations.append(BrokenRule(self.seq, rule, sentence))
+    def _report(self, rule: str, message: str) -> None:
+        self.violations.append(BrokenRule(self.seq, rule, message))
 
 
 @lru_cache(maxsize=4_096)
@@ -549,26 +574,37 @@ def _catalog_of(adopted: events.CatalogAdopted) -> _CheckerCatalog:
     order = [row[0] for row in adopted.rooms]
     kinds, parts = {row[0]: row[1] for row in adopted.rooms}, {}
     if adopted.words:
-        offered = [row for position, row in enumerate(adopted.rooms) if position not in adopted.missing]
-        kinds = {row[0]: adopted.words[row[1]] for row in offered if not row[5]}
-        parts = {row[0]: tuple(order[part] for part in row[5]) for row in offered if row[5]}
+        offered_rows = [row for position, row in enumerate(adopted.rooms) if position not in adopted.missing]
+        kinds = {row[0]: adopted.words[row[1]] for row in offered_rows if not row[5]}
+        parts = {row[0]: tuple(order[part] for part in row[5]) for row in offered_rows if row[5]}
     labs = {room for room, kind in kinds.items() if kind == "lab"}
-    words = {row[0]: {row[0], *_words(adopted, (row[2], *(row[4] if adopted.words else ())))} for row in adopted.rooms}
+    words = {
+        row[0]: {row[0], *_resolve_strings(adopted, (row[2], *(row[4] if adopted.words else ())))}
+        for row in adopted.rooms
+    }
     labels: dict[str, Set[str]] = {room: {spelling(word) for word in texts} for room, texts in words.items()}
-    keepers: dict[str, set[int]] = {}
+    owners: dict[str, set[int]] = {}
     for faculty_id, _, positions in adopted.kept:
         for position in positions:
-            keepers.setdefault(order[position], set()).add(faculty_id)
-    return _CheckerCatalog(order, kinds, parts, labs, {row[0]: row[3] for row in adopted.rooms}, labels, keepers)
+            owners.setdefault(order[position], set()).add(faculty_id)
+    return _CheckerCatalog(
+        order=order,
+        kinds=kinds,
+        parts=parts,
+        labs=labs,
+        seats={row[0]: row[3] for row in adopted.rooms},
+        labels=labels,
+        owners=owners,
+    )
 
 
-def _words(adopted: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
+def _resolve_strings(adopted: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
     return [adopted.words[word] if adopted.words else word for word in texts]
 
 
 def _is_open_to(term: _Term, room: str, faculty_id: int) -> bool:
     catalog = term.rooms
-    return all(faculty_id in catalog.keepers.get(part, (faculty_id,)) for part in catalog.parts.get(room, (room,)))
+    return all(faculty_id in catalog.owners.get(part, (faculty_id,)) for part in catalog.parts.get(room, (room,)))
 
 
 def _may_cause(actor: str, record: Any) -> bool:
@@ -579,8 +615,10 @@ def _may_cause(actor: str, record: Any) -> bool:
         case events.TermClosed() | events.TermRelisted() | events.TermDated():
             return events.is_operator(actor)
         case events.Corrected():
-            is_own = all(actor == events.faculty_actor(one[0]) and one[3] is None for one in record.changes)
-            return events.is_operator(actor) or (is_own and not record.closed and not record.reopened)
+            is_own_release = all(
+                actor == events.faculty_actor(change[0]) and change[3] is None for change in record.changes
+            )
+            return events.is_operator(actor) or (is_own_release and not record.closed and not record.reopened)
         case events.Released():
             return actor == events.faculty_actor(record.faculty_id) or events.is_operator(actor)
         case events.Expired() | events.AlertRaised():

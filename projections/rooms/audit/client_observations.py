@@ -115,10 +115,10 @@ def sentence_of(seen: Seen) -> str:
         return f"a client saw term {seen.term} closed"
     if isinstance(seen, ObservedTermChange):
         return f"a client saw the rooms of term {seen.term} changed"
-    what = "accepted"
+    outcome = "accepted"
     if isinstance(seen, ObservedResult):
-        what = seen.status if seen.code is None else f"{seen.status} ({seen.code})"
-    return f"a client saw {name_of((seen.faculty_id, seen.transaction_id))} {what}"
+        outcome = seen.status if seen.code is None else f"{seen.status} ({seen.code})"
+    return f"a client saw {name_of((seen.faculty_id, seen.transaction_id))} {outcome}"
 
 
 def name_of(transaction: Transaction) -> str:

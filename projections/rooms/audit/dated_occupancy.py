@@ -45,12 +45,12 @@ class CheckedBooking:
         """Return the whole meetings that overlap `scope`, or `scope` itself for a request without hours."""
         if not self.hours:
             return scope
-        found = 0
+        touched_times = 0
         for week in range(_WEEKS):
             in_week = scope >> week * _WEEK & (1 << _WEEK) - 1
-            each = ((1 << end) - (1 << start) for start, end in self.meetings())
-            found |= sum(meeting for meeting in each if meeting & in_week) << week * _WEEK
-        return found & self.times
+            meeting_masks = ((1 << end) - (1 << start) for start, end in self.meetings())
+            touched_times |= sum(meeting for meeting in meeting_masks if meeting & in_week) << week * _WEEK
+        return touched_times & self.times
 
 
 @lru_cache(maxsize=1_024)
@@ -62,7 +62,7 @@ def times_of(hours: tuple[int, ...], weeks: int) -> int:
 
 
 class DatedOccupancy:
-    """Who has each room of a term at which times. `report` receives the rule and text of each violation."""
+    """Track the transaction that occupies each room at each time. `report` receives each violation's rule and text."""
 
     def __init__(self, parts: Mapping[str, Sequence[str]], closed: Iterable[str], report: Callable[[str, str], None]):
         self.parts = parts
@@ -100,7 +100,7 @@ class DatedOccupancy:
             return
         if self._week_one not in (None, week_one) and self._has_limited_corrections():
             self._report("calendar", "week 1 is moved although there are limited corrections")
-        is_any_dated = any(one.weeks and one.times & self._term_days for one in self.bookings.values())
+        is_any_dated = any(booking.weeks and booking.times & self._term_days for booking in self.bookings.values())
         if self._week_one not in (None, week_one) and is_any_dated:
             self._report("calendar", "week 1 is moved although there are bookings for certain weeks")
         self._week_one, self._term_days, self._class_days = week_one, 0, 0
@@ -112,7 +112,7 @@ class DatedOccupancy:
         self._check_rooms(list(self._users))
 
     def _has_limited_corrections(self) -> bool:
-        is_split = any(times != one.times for one in self.bookings.values() for times in one.rooms.values())
+        is_split = any(times != booking.times for booking in self.bookings.values() for times in booking.rooms.values())
         return is_split or any(times not in (0, _EVERYTHING) for times in self._closed.values())
 
     def correct(self, corrected: events.Corrected, order: Sequence[str]) -> set[Transaction]:
@@ -122,40 +122,42 @@ class DatedOccupancy:
             scope |= times_of(hours, weeks)
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
             self._report("calendar", "a correction is limited to an empty set of times")
-        amended = set()
+        amended_transactions = set()
         for faculty_id, request_id, _, hours, weeks in corrected.amendments:
             transaction = faculty_id, transaction_id_of(request_id)
-            amended.add(transaction)
+            amended_transactions.add(transaction)
             _reschedule(self.bookings[transaction], hours, weeks)
         changes = defaultdict[Transaction, list[Any]](list)
         for faculty_id, request_id, *change in corrected.changes:
             changes[faculty_id, transaction_id_of(request_id)].append(change)
-        for transaction, own in changes.items():
-            self._move(transaction, own, scope, order)
+        for transaction, room_changes in changes.items():
+            self._move(transaction, room_changes, scope, order)
         closed, reopened = (
-            [single for position in positions for single in self._singles(order[position])]
+            [single_room for position in positions for single_room in self._singles(order[position])]
             for positions in (corrected.closed, corrected.reopened)
         )
         self._closed |= {room: self._closed.get(room, 0) | scope for room in closed}
         self._closed |= {room: self._closed.get(room, 0) & ~scope for room in reopened}
         for position, closes, hours, weeks in corrected.closures:
             for room in self._singles(order[position]):
-                times, before = times_of(hours, weeks), self._closed.get(room, 0)
-                self._closed[room] = before | times if closes else before & ~times
+                times, closed_times = times_of(hours, weeks), self._closed.get(room, 0)
+                self._closed[room] = closed_times | times if closes else closed_times & ~times
                 closed.append(room)
-        changed = {*amended, *changes}
-        self._check_rooms({*closed, *(room for transaction in changed for room in self._index(transaction))})
-        return changed
+        changed_transactions = {*amended_transactions, *changes}
+        self._check_rooms(
+            {*closed, *(room for transaction in changed_transactions for room in self._index(transaction))}
+        )
+        return changed_transactions
 
     def _move(self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str]) -> None:
         booking, arrivals = self.bookings[transaction], []
-        before, as_labs = dict(booking.rooms), set(booking.as_labs)
-        for position, to, *more in changes:
-            hours, weeks, as_lab = more or ((), 0, False)
+        rooms_before, as_labs = dict(booking.rooms), set(booking.as_labs)
+        for position, to, *optional_fields in changes:
+            hours, weeks, as_lab = optional_fields or ((), 0, False)
             times = booking.touched_by(times_of(hours, weeks) if hours or weeks else scope)
             if position is not None:
                 room = order[position]
-                times, as_lab = times & before.get(room, 0), room in as_labs
+                times, as_lab = times & rooms_before.get(room, 0), room in as_labs
                 if not times or times & ~booking.rooms[room]:
                     self._report("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
                     continue
@@ -177,36 +179,41 @@ class DatedOccupancy:
         return self.parts.get(room, (room,))
 
     def _index(self, transaction: Transaction) -> list[str]:
-        singles = [single for room in self.bookings[transaction].rooms for single in self._singles(room)]
-        for single in singles:
-            self._users[single].add(transaction)
+        singles = [single_room for room in self.bookings[transaction].rooms for single_room in self._singles(room)]
+        for single_room in singles:
+            self._users[single_room].add(transaction)
         return singles
 
     def _in_use(self, booking: CheckedBooking, times: int) -> int:
         return times & (self._class_days if booking.hours and not booking.weeks else self._term_days)
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
-        for single in sorted(singles):
-            closed, taken = self._closed.get(single, 0), 0
-            self._users[single] &= self.bookings.keys()
-            for transaction in sorted(self._users[single]):
+        for single_room in sorted(singles):
+            closed, occupied_times = self._closed.get(single_room, 0), 0
+            self._users[single_room] &= self.bookings.keys()
+            for transaction in sorted(self._users[single_room]):
                 booking = self.bookings[transaction]
-                for room in (room for room in booking.rooms if single in self._singles(room)):
+                for room in (room for room in booking.rooms if single_room in self._singles(room)):
                     times = self._in_use(booking, booking.rooms[room])
                     if times & closed:
-                        self._report("double-grant", f"room {single} is closed while in use")
-                    if times & taken:
-                        self._report("double-grant", f"room {single} is granted to {name_of(transaction)} but not free")
-                    taken |= times
+                        self._report("double-grant", f"room {single_room} is closed while in use")
+                    if times & occupied_times:
+                        self._report(
+                            "double-grant", f"room {single_room} is granted to {name_of(transaction)} but not free"
+                        )
+                    occupied_times |= times
 
 
 def _reschedule(booking: CheckedBooking, hours: tuple[int, ...], weeks: int) -> None:
     """Give a booking new times. A room that it had only for some meetings keeps those that did not change."""
-    old, meetings = booking.times, booking.meetings()
+    old_times, meetings = booking.times, booking.meetings()
     if (hours, weeks) != (booking.hours, booking.weeks):
         booking.hours, booking.weeks = hours, weeks
-        unchanged = sum(times_of(meeting, weeks) for meeting in meetings & booking.meetings())
-        rooms = {room: booking.times if times == old else times & unchanged for room, times in booking.rooms.items()}
+        unchanged_times = sum(times_of(meeting, weeks) for meeting in meetings & booking.meetings())
+        rooms = {
+            room: booking.times if times == old_times else times & unchanged_times
+            for room, times in booking.rooms.items()
+        }
         booking.rooms = {room: times for room, times in rooms.items() if times}
         booking.as_labs &= booking.rooms.keys()
 
@@ -215,5 +222,8 @@ def _levels(sets: Iterable[int]) -> list[int]:
     """Return the times that are in at least one, two, three … of the sets, without the empty results."""
     levels: list[int] = []
     for times in sets:
-        levels = [same | fewer & times for same, fewer in zip([*levels, 0], [_EVERYTHING, *levels], strict=True)]
+        levels = [
+            same_level | lower_level & times
+            for same_level, lower_level in zip([*levels, 0], [_EVERYTHING, *levels], strict=True)
+        ]
     return [level for level in levels if level]

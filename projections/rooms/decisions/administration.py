@@ -26,21 +26,21 @@ def release(state: WriteModel, command: Release) -> Decision:
     if field is not None:
         return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
-    stored = state.finished(command.faculty_id, request_id)
-    if stored is None or stored.ending != outcomes.CONFIRMED:
+    outcome = state.finished(command.faculty_id, request_id)
+    if outcome is None or outcome.ending != outcomes.CONFIRMED:
         return ReadResult(
             Result(
                 command.transaction_id, commands.INVALID, commands.UNKNOWN_TRANSACTION,
                 "no confirmed allocation with this id is known",
             )
         )  # fmt: skip
-    done = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
-    if stored.released_seq:
-        return ReadResult(done, stored.released_seq)
+    reply = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
+    if outcome.released_seq:
+        return ReadResult(reply, outcome.released_seq)
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
-    return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), done)
+    return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), reply)
 
 
 def close_term(state: WriteModel, command: CloseTerm) -> Decision:
@@ -53,12 +53,12 @@ def close_term(state: WriteModel, command: CloseTerm) -> Decision:
     term = state.terms.get(command.term)
     if term is not None:
         event = event_of(events.TermClosed(term.number), command.actor, "")
-        return Accepted((event,), _closed(command.term, term.closure(0)))
+        return Accepted((event,), _closed_result(command.term, term.closure(0)))
     closure = state.closed_terms.get(command.term)
     if closure is not None:
-        return ReadResult(_closed(command.term, closure), closure.seq)
-    never = "was ever opened; open terms" if state.terms else "was ever opened"
-    reason = term_reason("no term (semester)", command.term, never, state.terms)
+        return ReadResult(_closed_result(command.term, closure), closure.seq)
+    suffix = "was ever opened; open terms" if state.terms else "was ever opened"
+    reason = term_reason("no term (semester)", command.term, suffix, state.terms)
     return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
 
 
@@ -73,8 +73,16 @@ def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
 
 
-def _closed(term: str, closure: ClosedTermTotals) -> TermResult:
-    return TermResult(term, commands.ACCEPTED, None, None, closure.classrooms, closure.labs, closure.holds)
+def _closed_result(term: str, closure: ClosedTermTotals) -> TermResult:
+    return TermResult(
+        term=term,
+        status=commands.ACCEPTED,
+        code=None,
+        reason=None,
+        classrooms=closure.classrooms,
+        labs=closure.labs,
+        holds=closure.holds,
+    )
 
 
 def _bad_release_field(command: Release) -> str | None:

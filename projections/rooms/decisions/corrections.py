@@ -66,23 +66,23 @@ def correct(state: WriteModel, settings: DecisionSettings, command: Correct | Co
         term = state.term_numbered(previous.term)
         changes = _changes_by_id(state.catalog_at(term, previous.seq), previous.changes)
         return ReadResult(TermChangeResult(transaction_id, term.name, changes), previous.seq)
-    found = state.terms.get(name)
-    if found is None:
-        code, what = (commands.TERM_CLOSED, "is closed") if name in state.closed_terms else (
+    open_term = state.terms.get(name)
+    if open_term is None:
+        code, problem = (commands.TERM_CLOSED, "is closed") if name in state.closed_terms else (
             commands.UNKNOWN_TERM, "is not open"
         )  # fmt: skip
-        return ReadResult(invalid(transaction_id, code, term_reason("the term (semester)", name, what)))
+        return ReadResult(invalid(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
-        corrected = _Correction(state, found, command).event()
-    except CorrectionRefused as fault:
-        code, sentence = fault.args
-        return ReadResult(Result(transaction_id, commands.INVALID, code, cut(sentence)))
+        corrected = _Correction(state, open_term, command).event()
+    except CorrectionRefused as error:
+        code, message = error.args
+        return ReadResult(Result(transaction_id, commands.INVALID, code, cut(message)))
     if not any((corrected.changes, corrected.closed, corrected.reopened, corrected.amendments, corrected.closures)):
         return ReadResult(TermChangeResult(transaction_id, name))
     if (refusal := lack_for_correction(state, settings.bounds, actor, corrected)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    done = TermChangeResult(transaction_id, name, _changes_by_id(found.catalog, corrected.changes))
-    return Accepted((events.correction_event(corrected, actor, request_id),), done)
+    reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, corrected.changes))
+    return Accepted((events.correction_event(corrected, actor, request_id),), reply)
 
 
 def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[Change | PlacementChange, ...]:
@@ -91,7 +91,7 @@ def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[
 
     return tuple(
         PlacementChange(faculty_id, transaction_id_of(request_id), name(room), name(to), hours, weeks).simplified()
-        for faculty_id, request_id, room, to, hours, weeks, _ in (events.PlacementMoved(*one) for one in changes)
+        for faculty_id, request_id, room, to, hours, weeks, _ in (events.PlacementMoved(*change) for change in changes)
     )
 
 
@@ -112,9 +112,9 @@ def _missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[
         return
     added = new - unchanged_meetings(before, after)
     in_breaks = scratch.in_effect(new, after) - scratch.in_effect(Times.of(before), before)
-    partial = [one for one in section.original if one.times != Times.of(before)]
-    partial.sort(key=lambda one: -one.times.slot_count)
-    for (room, _, as_lab), placed in zip(partial, coverage(one.times for one in partial), strict=False):
+    partial = [placement for placement in section.original if placement.times != Times.of(before)]
+    partial.sort(key=lambda placement: -placement.times.slot_count)
+    for (room, _, as_lab), placed in zip(partial, coverage(placement.times for placement in partial), strict=False):
         if missing := added | (in_breaks - placed):
             yield room, missing, as_lab
 
@@ -169,14 +169,18 @@ class _Correction:
         closing, reopening = (
             [position_of(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens)
         )
-        own = [events.ClosedFor(position_of(catalog, one.room), *one[1:]) for one in command.closures]
-        if not all(Period(one.hours, one.weeks).is_valid for one in own):
+        room_closures = [
+            events.ClosedFor(position_of(catalog, closure.room), *closure[1:]) for closure in command.closures
+        ]
+        if not all(Period(closure.hours, closure.weeks).is_valid for closure in room_closures):
             raise CorrectionRefused(commands.BAD_FIELD, "each closure (cierres) needs valid hours, weeks or both")
-        all_closing = catalog.mask((*closing, *(one.room for one in own if one.closes)))
-        if all_closing & catalog.mask((*reopening, *(one.room for one in own if not one.closes))):
+        all_closing = catalog.mask((*closing, *(closure.room for closure in room_closures if closure.closes)))
+        if all_closing & catalog.mask((*reopening, *(closure.room for closure in room_closures if not closure.closes))):
             raise CorrectionRefused(commands.BAD_FIELD, "cannot both close (cierra) and reopen (abre) the same room")
 
-        self._check_boundaries([*((room, scope) for room in (*closing, *reopening)), *map(_closure_times, own)])
+        self._check_boundaries(
+            [*((room, scope) for room in (*closing, *reopening)), *map(_closure_times, room_closures)]
+        )
 
         def has_effect(room: int, closes: bool, times: Times) -> bool:
             current = map(self._term.closed_times, positions_in(catalog.bits[room]))
@@ -184,9 +188,13 @@ class _Correction:
 
         closed = tuple(room for room in closing if has_effect(room, True, scope))
         reopened = tuple(room for room in reopening if has_effect(room, False, scope))
-        own = [one for one in own if has_effect(one.room, one.closes, Times.during([one[2:]]))]
+        room_closures = [
+            closure
+            for closure in room_closures
+            if has_effect(closure.room, closure.closes, Times.during([closure[2:]]))
+        ]
         at = None if scope == ALWAYS or command.at is None else tuple(Period(*period) for period in command.at)
-        return events.Corrected(self._term.number, (), closed, reopened, command.reason, at, (), tuple(own))
+        return events.Corrected(self._term.number, (), closed, reopened, command.reason, at, (), tuple(room_closures))
 
     def _check_boundaries(self, closures: Iterable[tuple[int, Times]]) -> None:
         boundaries = defaultdict[int, set[int]](set)
@@ -211,10 +219,10 @@ class _Correction:
                     scratch.take_during(self._catalog.bits[room], times, section.fit.times)
 
     def _close(self, scratch: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
-        named = {part: room for room in event.closed for part in positions_in(self._catalog.bits[room])}
+        named_rooms = {part: room for room in event.closed for part in positions_in(self._catalog.bits[room])}
         for room, times in closures.items():
             if times:
-                self._check_free(scratch, 1 << room, named.get(room, room), times, ())
+                self._check_free(scratch, 1 << room, named_rooms.get(room, room), times, ())
                 scratch.take_during(1 << room, times, ())
 
     def _apply_amendment(self, scratch: FreeRooms, section: AffectedAllocation) -> None:
@@ -233,8 +241,8 @@ class _Correction:
             if not exact and self._catalog.rooms[room].seats < section.fit.seats:
                 self._requested.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
-            for had, times, as_lab in _missing_rooms(scratch, section):
-                preferred = had if had is not None and self._requested.may_take(section, had) else None
+            for old_room, times, as_lab in _missing_rooms(scratch, section):
+                preferred = old_room if old_room is not None and self._requested.may_take(section, old_room) else None
                 self._requested.add(Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred))
 
     def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
@@ -247,7 +255,9 @@ class _Correction:
                     merged[key] = merged.get(key, NEVER) | times
         for (section, room, to, as_lab), times in merged.items():
             if times != move_during(section.placements, section.fit.times, room, to, self._requested.scope).times:
-                yield from (events.PlacementMoved(*section.key, room, to, *one, as_lab) for one in times.periods())
+                yield from (
+                    events.PlacementMoved(*section.key, room, to, *period, as_lab) for period in times.periods()
+                )
             elif room is None:
                 yield events.PlacementMoved(*section.key, room, to, as_lab=as_lab)
             else:
@@ -273,15 +283,15 @@ class _Correction:
         blocked = rooms & ~scratch.free_during(times, hours)
         if not blocked:
             return
-        room, wanted = self._catalog.ids[position], scratch.in_effect(times, hours)
+        room, wanted_times = self._catalog.ids[position], scratch.in_effect(times, hours)
         for allocation, other, placed in self._state.occupants(self._term):
             if not self._catalog.bits[other] & blocked:
                 continue
             staying, own_hours = placed, allocation.hours
             if (section := self._requested.sections.get((allocation.faculty_id, allocation.request_id))) is not None:
-                staying = next((one.times for one in section.staying() if one.room == other), NEVER)
+                staying = next((placement.times for placement in section.staying() if placement.room == other), NEVER)
                 own_hours = section.fit.times
-            if staying and (ALWAYS in (times, staying) or scratch.in_effect(staying, own_hours).overlaps(wanted)):
+            if staying and (ALWAYS in (times, staying) or scratch.in_effect(staying, own_hours).overlaps(wanted_times)):
                 program = self._state.programs[allocation.faculty_id, allocation.program_id]
                 text = cut(f"room {room} is not free: {allocation.verb} {program}")
                 values = {"room": room, "program": program}
@@ -291,13 +301,24 @@ class _Correction:
     def _no_other_room(self, failed: Sequence[Step]) -> DetailedReason:
         """Describe the first section without a room. If there are several, the value `sections` names them all."""
         step = failed[0]
-        fit, old = replacement_fit(self._catalog, step), step.preferred if step.move.room is None else step.move.room
+        requirements, old_room = (
+            replacement_fit(self._catalog, step),
+            step.preferred if step.move.room is None else step.move.room,
+        )
         program = self._state.programs[step.section.key[0], step.section.stored.program_id]
-        room = "" if old is None else self._catalog.ids[old]
-        needs, instead = f" with {fit}" if str(fit) else "", f" instead of {room}" if room else ""
-        text = f"no other room{needs} is free{fit.when} for {program}{instead}"
-        values = {"program": program, "room": room, "hours": hour_texts(fit.hours), "weeks": week_texts(fit.weeks)}
-        names = [cut(section_name(self._state, key)) for key in dict.fromkeys(one.section.key for one in failed)]
+        room = "" if old_room is None else self._catalog.ids[old_room]
+        needs, instead = f" with {requirements}" if str(requirements) else "", f" instead of {room}" if room else ""
+        text = f"no other room{needs} is free{requirements.when} for {program}{instead}"
+        values = {
+            "program": program,
+            "room": room,
+            "hours": hour_texts(requirements.hours),
+            "weeks": week_texts(requirements.weeks),
+        }
+        names = [
+            cut(section_name(self._state, key))
+            for key in dict.fromkeys(failed_step.section.key for failed_step in failed)
+        ]
         if len(names) > 1:
             text += f"; {len(names)} sections have none: {', '.join(names)}"
             values["sections"] = names

@@ -101,10 +101,10 @@ def term_reason(before: str, term: str, after: str, terms: Iterable[str] = ()) -
     name = term if len(term) <= _NAME_CHARS_MAX else f"{term[: _NAME_CHARS_MAX - 1]}…"
     reason, separator = f"{before} {name} {after}", ": "
     assert len(reason) + _MORE_CHARS <= TEXT_CHARS_MAX, "the message is too long to append a list"
-    for listed in terms:
-        if len(reason) + len(separator) + len(listed) + _MORE_CHARS > TEXT_CHARS_MAX:
+    for other_term in terms:
+        if len(reason) + len(separator) + len(other_term) + _MORE_CHARS > TEXT_CHARS_MAX:
             return f"{reason}{separator}…"
-        reason, separator = f"{reason}{separator}{listed}", ", "
+        reason, separator = f"{reason}{separator}{other_term}", ", "
     return reason
 
 
@@ -135,19 +135,19 @@ def bad_field(command: Reserve) -> str | None:
         return "programa"
     if command.hold_ms is not None and not HOLD_MS_MIN <= command.hold_ms <= HOLD_MS_MAX:
         return "plazo_ms"
-    return None if command.fit is None else _bad_fit(command.fit)
+    return None if command.fit is None else _bad_requirements_field(command.fit)
 
 
-def _bad_fit(fit: Requirements) -> str | None:
-    if not 0 <= fit.seats <= SEATS_MAX:
+def _bad_requirements_field(requirements: Requirements) -> str | None:
+    if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
-    for field, labels in (("requiere", fit.needs), ("prefiere", fit.wishes)):
+    for field, labels in (("requiere", requirements.needs), ("prefiere", requirements.wishes)):
         if len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels)):
             return field
-    if not are_hours(fit.hours):
+    if not are_hours(requirements.hours):
         return "horario"
-    if not are_weeks(fit.weeks) or (fit.weeks and not fit.hours):
+    if not are_weeks(requirements.weeks) or (requirements.weeks and not requirements.hours):
         return "semanas"
-    if fit.also and (len(fit.also) > FURTHER_NAMES_MAX or not all(map(is_name, fit.also))):
+    if requirements.also and (len(requirements.also) > FURTHER_NAMES_MAX or not all(map(is_name, requirements.also))):
         return "tambien"
-    return None if not fit.group or is_name(fit.group) else "grupo"
+    return None if not requirements.group or is_name(requirements.group) else "grupo"

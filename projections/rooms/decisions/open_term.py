@@ -50,50 +50,53 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
         if not is_name(value) and not (field == "semester" and name in state.terms):
             return ReadResult(bad_name_result(transaction_id, field, value))
     try:
-        listed = Catalog.listed(rooms)
+        new_list = Catalog.listed(rooms)
     except CatalogInvalid as error:
         return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
-    done = TermChangeResult(transaction_id, name)
-    previous = state.act(actor, request_id := request_id_of(transaction_id))
-    if previous is not None:
+    reply = TermChangeResult(transaction_id, name)
+    previous_command = state.act(actor, request_id := request_id_of(transaction_id))
+    if previous_command is not None:
         # Older versions sorted every list, so the id of the sorted list is also accepted.
-        if previous.listed_id not in (listed.catalog_id, Catalog.of(rooms).catalog_id):
-            other = "this id was already used with a different list of rooms"
-            return ReadResult(invalid(transaction_id, commands.CONFLICT, other))
-        return ReadResult(done, previous.seq)
+        if previous_command.listed_id not in (new_list.catalog_id, Catalog.of(rooms).catalog_id):
+            conflict_reason = "this id was already used with a different list of rooms"
+            return ReadResult(invalid(transaction_id, commands.CONFLICT, conflict_reason))
+        return ReadResult(reply, previous_command.seq)
     if name in state.closed_terms:
-        closed = term_reason("the term (semester)", name, "is closed")
-        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed))
-    term, released, dated = state.terms.get(name), [], []
+        closed_reason = term_reason("the term (semester)", name, "is closed")
+        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed_reason))
+    term, release_events, date_events = state.terms.get(name), [], []
     if term is None:
-        opened = Term(name, state.terms_ever + 1, listed)
-        new_events, dated = opening(state, opened, actor, request_id), configured_dates(settings, opened, request_id)
+        new_term = Term(name, state.terms_ever + 1, new_list)
+        new_events, date_events = (
+            opening(state, new_term, actor, request_id),
+            configured_dates(settings, new_term, request_id),
+        )
     else:
-        names = {} if term.is_untouched else renamed(term.catalog, listed, renames)
+        names = {} if term.is_untouched else renamed(term.catalog, new_list, renames)
         try:
-            catalog = listed if term.is_untouched else term.catalog.relisted(listed, names)
+            catalog = new_list if term.is_untouched else term.catalog.relisted(new_list, names)
         except CatalogInvalid as error:
             return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
         if catalog.catalog_id == term.catalog.catalog_id:
-            return ReadResult(done)
-        changed = list(_affected_allocations(state, term, catalog))
+            return ReadResult(reply)
+        affected_allocations = list(_affected_allocations(state, term, catalog))
         if term.catalog.is_sample and not keeps_allocations:
-            released = [
+            release_events = [
                 event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
-                for allocation, _ in changed
+                for allocation, _ in affected_allocations
             ]
-            if (obstacle := _sample_refusal(state, term, changed, released)) is not None:
-                return Refused(Result(transaction_id, commands.UNAVAILABLE, *obstacle))
-        elif changed:
-            taken = _must_stay(state, term, listed, names, *changed[0])
-            return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, taken))
+            if (sample_refusal := _sample_refusal(state, term, affected_allocations, release_events)) is not None:
+                return Refused(Result(transaction_id, commands.UNAVAILABLE, *sample_refusal))
+        elif affected_allocations:
+            reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
+            return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
         positions = tuple(sorted(map(term.catalog.ids.index, names)))
-        relisted = events.TermRelisted(term.number, catalog.catalog_id, listed.catalog_id, positions)
+        relisted = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
         new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]
     refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    return Accepted([*released, *new_events, *dated], done, reports=-1 - len(dated))
+    return Accepted([*release_events, *new_events, *date_events], reply, reports=-1 - len(date_events))
 
 
 def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:
@@ -108,35 +111,38 @@ def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> It
                 break
 
 
-def _must_stay(
+def _room_in_use_reason(
     state: WriteModel,
     term: Term,
-    listed: Catalog,
+    new_list: Catalog,
     names: Mapping[str, str],
     allocation: CurrentAllocation,
     position: int,
 ) -> DetailedReason:
     """Return the refusal for an occupied room that the new list removes or changes, suggesting a possible rename."""
     room = term.catalog.ids[position]
-    now = perhaps_renamed(term.catalog, listed, names, [room]).get(room)
-    question = "" if now is None else f". Is {now} the room {room}?"
-    program = _program(state, allocation)
+    new_id = perhaps_renamed(term.catalog, new_list, names, [room]).get(room)
+    question = "" if new_id is None else f". Is {new_id} the room {room}?"
+    program = _program_name(state, allocation)
     text = cut(f"room {room} must stay as it is in the list: {allocation.verb} {program}{question}")
     return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
 def _sample_refusal(
-    state: WriteModel, term: Term, changed: Sequence[tuple[CurrentAllocation, int]], released: Sequence[Event]
+    state: WriteModel,
+    term: Term,
+    affected_allocations: Sequence[tuple[CurrentAllocation, int]],
+    release_events: Sequence[Event],
 ) -> QuotaRefusal | None:
     """Return the reason why a term's built-in sample rooms cannot be replaced yet, or None if they can."""
-    for allocation, position in changed:
+    for allocation, position in affected_allocations:
         if allocation.is_held:
-            held = f"sample room {term.catalog.ids[position]} is held for {_program(state, allocation)}"
-            return QuotaRefusal(commands.BUSY, cut(f"{held}; try again when that proposal has ended"))
-    if len(msgpack.packb(released)) > _RELEASED_BYTES_MAX:
+            reason = f"sample room {term.catalog.ids[position]} is held for {_program_name(state, allocation)}"
+            return QuotaRefusal(commands.BUSY, cut(f"{reason}; try again when that proposal has ended"))
+    if len(msgpack.packb(release_events)) > _RELEASED_BYTES_MAX:
         return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None
 
 
-def _program(state: WriteModel, allocation: CurrentAllocation) -> str:
+def _program_name(state: WriteModel, allocation: CurrentAllocation) -> str:
     return state.programs[allocation.faculty_id, allocation.program_id]

@@ -85,15 +85,15 @@ def lack_for(
     program is already registered.
     """
     faculty, program = state.shares.used_by(command.faculty_id, command.program_id)
-    held = len(state.holds)
-    if held + faculty.held >= bounds.holds_max:
+    hold_count = len(state.holds)
+    if hold_count + faculty.held >= bounds.holds_max:
         return _HOLDS
-    if len(state.sessions) + held + faculty.transactions + program.transactions >= bounds.transactions_max:
+    if len(state.sessions) + hold_count + faculty.transactions + program.transactions >= bounds.transactions_max:
         return _TRANSACTIONS
     if term is not None:
         number = term.number
-        own = faculty.by_term.get(number, 0) + program.by_term.get(number, 0)
-        if term.transactions + own >= bounds.transactions_per_term_max:
+        share_used = faculty.by_term.get(number, 0) + program.by_term.get(number, 0)
+        if term.transactions + share_used >= bounds.transactions_per_term_max:
             return _IN_TERM
     elif (refusal := _check_term_quotas(state, bounds, catalog_id, faculty, program)) is not None:
         return refusal
@@ -128,11 +128,11 @@ def lack_for_correction(state: WriteModel, bounds: Quotas, actor: str, corrected
 
 
 def _check_term_quotas(
-    state: WriteModel, bounds: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
+    state: WriteModel, quotas: Quotas, catalog_id: str, faculty: UsageCounters, program: UsageCounters
 ) -> QuotaRefusal | None:
-    if len(state.terms) + faculty.open_terms + program.open_terms >= bounds.open_terms_max:
+    if len(state.terms) + faculty.open_terms + program.open_terms >= quotas.open_terms_max:
         return _OPEN_TERMS
-    if state.terms_ever + faculty.terms_ever + program.terms_ever >= bounds.terms_ever_max:
+    if state.terms_ever + faculty.terms_ever + program.terms_ever >= quotas.terms_ever_max:
         return _TERMS_EVER
     if catalog_id not in state.catalogs and len(state.catalogs) >= CATALOGS_MAX:
         return _CATALOGS
@@ -140,8 +140,8 @@ def _check_term_quotas(
 
 
 def _check_name_quotas(
-    state: WriteModel, bounds: Quotas, faculty_id: int, faculty: UsageCounters
+    state: WriteModel, quotas: Quotas, faculty_id: int, faculty: UsageCounters
 ) -> QuotaRefusal | None:
-    if faculty_id not in state.faculties and len(state.faculties) >= bounds.faculties_max:
+    if faculty_id not in state.faculties and len(state.faculties) >= quotas.faculties_max:
         return _FACULTIES
-    return NO_MORE_PROGRAMS if len(state.programs) + faculty.programs >= bounds.programs_ever_max else None
+    return NO_MORE_PROGRAMS if len(state.programs) + faculty.programs >= quotas.programs_ever_max else None

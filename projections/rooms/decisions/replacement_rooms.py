@@ -33,56 +33,58 @@ class ReplacementSearch:
         self._catalog, self._scratch, self._may_split = catalog, scratch, may_split
         self._date_searches = 0
         self._steps = [step for step in steps if step.is_open]
-        vacated = (step.move.room for step in self._steps if not step.section.is_amended)
-        self._excluded = catalog.mask(room for room in vacated if room is not None)
+        vacated_rooms = (step.move.room for step in self._steps if not step.section.is_amended)
+        self._excluded = catalog.mask(room for room in vacated_rooms if room is not None)
 
     def run(self) -> list[Step]:
         """Set the result of each step, starting with the one that has the fewest candidates.
 
         Return the steps that found no room for some meeting. Their result moves those meetings to None.
         """
-        failed = []
-        for step in sorted(self._steps, key=self._urgency):
+        failed_steps = []
+        for step in sorted(self._steps, key=self._search_order):
             if step.is_optional:
-                self._improve(step)
+                self._move_to_larger_room(step)
                 continue
             step.result = list(self._place(step))
             if any(move.to is None for move in step.result):
-                failed.append(step)
-        return failed
+                failed_steps.append(step)
+        return failed_steps
 
-    def _urgency(self, step: Step) -> tuple[bool, int]:
-        candidates = available(self._catalog, self._free(step, step.move.times), replacement_fit(self._catalog, step))
+    def _search_order(self, step: Step) -> tuple[bool, int]:
+        candidates = available(
+            self._catalog, self._free_rooms(step, step.move.times), replacement_fit(self._catalog, step)
+        )
         return step.is_optional, candidates.bit_count()
 
-    def _improve(self, step: Step) -> None:
+    def _move_to_larger_room(self, step: Step) -> None:
         """Move a section out of a room that has become too small, if one larger room is free for all its meetings."""
         room, _, times, _ = step.move
         assert room is not None
         rooms, hours = self._catalog.bits[room], step.section.fit.times
         self._scratch.leave_during(rooms, times, hours)  # the larger room may be a joined room that contains this one
-        if (to := self._take(step, times, None)) is None:
+        if (new_room := self._take(step, times, None)) is None:
             self._scratch.take_during(rooms, times, hours)
         else:
-            step.result = [step.move._replace(to=to)]
+            step.result = [step.move._replace(to=new_room)]
 
     def _place(self, step: Step) -> Iterator[Move]:
         """Try one room for all meetings, then one for each weekly meeting, then one for each date."""
         move = step.move
-        to = self._take(step, move.times, step.preferred)
-        if to is not None or not self._may_split:
-            yield move._replace(to=to)
+        new_room = self._take(step, move.times, step.preferred)
+        if new_room is not None or not self._may_split:
+            yield move._replace(to=new_room)
             return
         preferred = step.preferred
         for start, end in meetings(step.section.fit.hours or WHOLE_DAYS):
             meeting = move.times & Times.of((start, end))
             if not meeting:
                 continue
-            if (to := self._take(step, meeting, preferred)) is None:
+            if (new_room := self._take(step, meeting, preferred)) is None:
                 yield from self._place_by_date(step, meeting)
             else:
-                preferred = to if step.preferred is None else preferred
-                yield move._replace(to=to, times=meeting)
+                preferred = new_room if step.preferred is None else preferred
+                yield move._replace(to=new_room, times=meeting)
 
     def _place_by_date(self, step: Step, meeting: Times) -> Iterator[Move]:
         dates = self._scratch.in_effect(meeting, step.section.fit.times)
@@ -94,47 +96,53 @@ class ReplacementSearch:
         if self._date_searches > DATE_SEARCHES_MAX:
             advice = "correct fewer rooms, sections or dates at a time"
             raise CorrectionRefused(commands.BAD_FIELD, f"too many meetings need a room date by date; {advice}")
-        preferred, to, rest = step.preferred, None, meeting
+        preferred, new_room, remaining_times = step.preferred, None, meeting
         for week in each_week(weeks):
             times = meeting.on_days((week,) * 7)
-            to, rest = self._take(step, times, preferred), rest - times
-            preferred = to if step.preferred is None and to is not None else preferred
-            yield step.move._replace(to=to, times=times)
-        if rest:  # breaks and weeks outside the term, which matter only if the calendar changes
-            yield step.move._replace(to=to, times=rest)
+            new_room, remaining_times = self._take(step, times, preferred), remaining_times - times
+            preferred = new_room if step.preferred is None and new_room is not None else preferred
+            yield step.move._replace(to=new_room, times=times)
+        if remaining_times:  # breaks and weeks outside the term, which matter only if the calendar changes
+            yield step.move._replace(to=new_room, times=remaining_times)
 
     def _has_candidates(self, step: Step, dates: Span) -> bool:
         """Return whether a room might be free on one of these dates. This is much cheaper than trying each."""
         catalog, timetable = self._catalog, self._scratch.timetable
-        free = self._allowed(step, (self._scratch.free | timetable.rooms) & ~timetable.taken_throughout(dates))
-        is_preferred_free = step.preferred is not None and not catalog.bits[step.preferred] & ~free
-        return is_preferred_free or bool(available(catalog, free, replacement_fit(catalog, step)))
+        free_rooms = self._allowed_rooms(
+            step, (self._scratch.free | timetable.rooms) & ~timetable.taken_throughout(dates)
+        )
+        is_preferred_free = step.preferred is not None and not catalog.bits[step.preferred] & ~free_rooms
+        return is_preferred_free or bool(available(catalog, free_rooms, replacement_fit(catalog, step)))
 
-    def _free(self, step: Step, times: Times) -> int:
-        return self._allowed(step, self._scratch.free_during(times, step.section.fit.times))
+    def _free_rooms(self, step: Step, times: Times) -> int:
+        return self._allowed_rooms(step, self._scratch.free_during(times, step.section.fit.times))
 
-    def _allowed(self, step: Step, rooms: int) -> int:
-        free = rooms & ~self._excluded
-        allowed = self._catalog.open_to(step.section.key[0])
-        return free & (allowed if step.preferred is None else allowed | self._catalog.bits[step.preferred])
+    def _allowed_rooms(self, step: Step, rooms: int) -> int:
+        free_rooms = rooms & ~self._excluded
+        allowed_rooms = self._catalog.open_to(step.section.key[0])
+        return free_rooms & (
+            allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]
+        )
 
     def _take(self, step: Step, times: Times, preferred: int | None) -> int | None:
         """Take the preferred room if it is free, unless it is too small and a larger one is free; else the best."""
-        catalog, free, as_lab = self._catalog, self._free(step, times), step.move.as_lab
-        fit = replacement_fit(catalog, step)
-        to = preferred if preferred is not None and not catalog.bits[preferred] & ~free else None
-        if to is None or catalog.rooms[to].seats < fit.seats:
-            free &= catalog.open_to(step.section.key[0])
-            if (selection := best_fit(catalog, free, int(not as_lab), int(as_lab), False, fit)) is not None:
-                [to] = (position for rooms in selection for position in rooms)
-        if to is not None:
-            self._scratch.take_during(catalog.bits[to], times, step.section.fit.times)
-        return to
+        catalog, free_rooms, as_lab = self._catalog, self._free_rooms(step, times), step.move.as_lab
+        requirements = replacement_fit(catalog, step)
+        new_room = preferred if preferred is not None and not catalog.bits[preferred] & ~free_rooms else None
+        if new_room is None or catalog.rooms[new_room].seats < requirements.seats:
+            free_rooms &= catalog.open_to(step.section.key[0])
+            if (
+                selection := best_fit(catalog, free_rooms, int(not as_lab), int(as_lab), False, requirements)
+            ) is not None:
+                [new_room] = (position for rooms in selection for position in rooms)
+        if new_room is not None:
+            self._scratch.take_during(catalog.bits[new_room], times, step.section.fit.times)
+        return new_room
 
 
 def replacement_fit(catalog: Catalog, step: Step) -> Requirements:
     """Return the requirements for a replacement room. If the request had none, require the old room's capacity."""
-    fit, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
-    if fit.seats or fit.needs or fit.wishes or room is None:
-        return fit
-    return fit._replace(seats=catalog.rooms[room].seats)
+    requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
+    if requirements.seats or requirements.needs or requirements.wishes or room is None:
+        return requirements
+    return requirements._replace(seats=catalog.rooms[room].seats)

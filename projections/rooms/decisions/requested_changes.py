@@ -63,8 +63,8 @@ class AffectedAllocation:
 
     def extends(self, room: int, times: Times) -> bool:
         """Return whether having `room` at `times` is more than the section had before the correction."""
-        had = next((one.times for one in self.original if one.room == room), NEVER)
-        return bool(times - had) or (is_weekly(self.stored.hours) and not is_weekly(self.fit.times))
+        original_times = next((placement.times for placement in self.original if placement.room == room), NEVER)
+        return bool(times - original_times) or (is_weekly(self.stored.hours) and not is_weekly(self.fit.times))
 
     def staying(self) -> Placements:
         """Return the placements that no step moves."""
@@ -112,8 +112,8 @@ def scope_of(term: Term, command: CorrectPlacements) -> Times:
         raise CorrectionRefused(commands.BAD_FIELD, f"at (cuando) {rule}")
     scope, calendar = Times.during(command.at), term.calendar
     if calendar is not None and not command.exact and not occupied(calendar, scope):
-        outside = f"at (cuando) has no date within the term, {calendar.first} to {calendar.last}"
-        raise CorrectionRefused(commands.BAD_FIELD, outside)
+        message = f"at (cuando) has no date within the term, {calendar.first} to {calendar.last}"
+        raise CorrectionRefused(commands.BAD_FIELD, message)
     return scope
 
 
@@ -126,9 +126,9 @@ class RequestedChanges:
         self.sections: dict[TransactionKey, AffectedAllocation] = {}
         self.steps: list[Step] = []
         for amendment in command.amendments:
-            self._amend(amendment)
+            self._add_amendment(amendment)
         for change in command.changes:
-            self._change(PlacementChange(*change))
+            self._add_change(PlacementChange(*change))
         for section in self.sections.values():
             self._check_additions(section)
 
@@ -143,54 +143,54 @@ class RequestedChanges:
 
     def check_allowed(self, section: AffectedAllocation, room: int) -> None:
         if not self.may_take(section, room):
-            kept = f"room {self._term.catalog.ids[room]} is kept for other faculties"
-            raise CorrectionRefused(commands.FORBIDDEN, kept)
+            message = f"room {self._term.catalog.ids[room]} is kept for other faculties"
+            raise CorrectionRefused(commands.FORBIDDEN, message)
 
     def _section(self, faculty_id: int, transaction_id: str, room: str = "") -> AffectedAllocation:
         key = faculty_id, request_id_of(transaction_id)
         if key in self.sections:
             return self.sections[key]
-        stored, term = self._state.finished(*key), self._term
-        if stored is None or stored.ending != outcomes.CONFIRMED or stored.term != term.number:
-            unknown = f"no confirmed allocation {transaction_id} of faculty {faculty_id} is known in this term"
-            if stored is not None and stored.term != term.number:
-                unknown += f"; it belongs to term {self._state.term_numbered(stored.term).name}"
-            raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, unknown)
+        outcome, term = self._state.finished(*key), self._term
+        if outcome is None or outcome.ending != outcomes.CONFIRMED or outcome.term != term.number:
+            message = f"no confirmed allocation {transaction_id} of faculty {faculty_id} is known in this term"
+            if outcome is not None and outcome.term != term.number:
+                message += f"; it belongs to term {self._state.term_numbered(outcome.term).name}"
+            raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
         label = f"transaction {transaction_id} of faculty {faculty_id}"
-        if stored.released_seq:
+        if outcome.released_seq:
             if room:
                 position_of(term.catalog, room)
             problem = f"has no room {room} now" if room else "was released"
             raise CorrectionRefused(commands.OVERTAKEN, f"{label} {problem}")
-        fit, placements = self._state.placements(key)
-        self.sections[key] = AffectedAllocation(key, label, stored, fit, placements, placements)
+        requirements, placements = self._state.placements(key)
+        self.sections[key] = AffectedAllocation(key, label, outcome, requirements, placements, placements)
         return self.sections[key]
 
-    def _amend(self, amendment: Amendment) -> None:
+    def _add_amendment(self, amendment: Amendment) -> None:
         section = self._section(amendment.faculty_id, amendment.transaction_id)
         values = {name: value for name, value in amendment._asdict().items() if name in Requirements._fields}
         values = {name: value for name, value in values.items() if value is not None}
         if section.is_amended or not values:
             rule = "must name each transaction once, with seats (puestos), hours (horario) or weeks (semanas)"
             raise CorrectionRefused(commands.BAD_FIELD, f"amendments (necesita) {rule}")
-        fit, calendar = section.fit._replace(**values), self._term.calendar
+        requirements, calendar = section.fit._replace(**values), self._term.calendar
         for name, is_valid in (
-            ("puestos", 0 <= fit.seats <= SEATS_MAX),
-            ("horario", are_hours(fit.hours)),
-            ("semanas", are_weeks(fit.weeks)),
+            ("puestos", 0 <= requirements.seats <= SEATS_MAX),
+            ("horario", are_hours(requirements.hours)),
+            ("semanas", are_weeks(requirements.weeks)),
         ):
             if not is_valid:
                 raise CorrectionRefused(commands.BAD_FIELD, bad_field_reason(name))
-        if fit.weeks and not fit.hours:
+        if requirements.weeks and not requirements.hours:
             raise CorrectionRefused(commands.BAD_FIELD, "weeks (semanas) need hours (horario)")
-        section.placements = rescheduled(section.placements, section.fit.times, fit.times)
-        section.fit, section.is_amended = fit, True
+        section.placements = rescheduled(section.placements, section.fit.times, requirements.times)
+        section.fit, section.is_amended = requirements, True
         is_checked = section.is_rescheduled and not self._command.exact
-        if calendar is not None and is_checked and not requested_times(calendar, fit.times):
-            outside = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
-            raise CorrectionRefused(commands.BAD_FIELD, outside)
+        if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
+            message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
+            raise CorrectionRefused(commands.BAD_FIELD, message)
 
-    def _change(self, change: PlacementChange) -> None:
+    def _add_change(self, change: PlacementChange) -> None:
         catalog, command = self._term.catalog, self._command
         section = self._section(change.faculty_id, change.transaction_id, change.room)
         if section.is_amended and not command.exact:
@@ -201,14 +201,14 @@ class RequestedChanges:
         if change.to:
             move = move._replace(to=(to := position_of(catalog, change.to)))
             if change.room and not move.as_lab and catalog.rooms[to].kind == LAB:
-                lab = f"cannot replace classroom {change.room} with {change.to}, which is a lab"
-                raise CorrectionRefused(commands.BAD_FIELD, lab)
+                message = f"cannot replace classroom {change.room} with {change.to}, which is a lab"
+                raise CorrectionRefused(commands.BAD_FIELD, message)
             self.check_allowed(section, to)
         if move.room is not None:
-            if (earlier := section.leaving.get(move.room, NEVER)) and earlier & move.times:
-                twice = "two changes (cambios) name the same room of one transaction"
-                raise CorrectionRefused(commands.BAD_FIELD, twice)
-            section.leaving[move.room] = earlier | move.times
+            if (vacated_times := section.leaving.get(move.room, NEVER)) and vacated_times & move.times:
+                message = "two changes (cambios) name the same room of one transaction"
+                raise CorrectionRefused(commands.BAD_FIELD, message)
+            section.leaving[move.room] = vacated_times | move.times
         is_limited = command.at is not None and not (change.hours or change.weeks or command.exact)
         if is_limited and not occupied(self._term.calendar, move.times, is_weekly(section.fit.times)):
             if change.to is None:
@@ -223,15 +223,15 @@ class RequestedChanges:
             raise CorrectionRefused(commands.BAD_FIELD, "a change (cambios) has invalid hours or weeks")
         scope = Times.during([period]) if any(period) else self.scope
         if not hours:
-            placed = () if section.boundaries else (one.times for one in section.placements)
-            add_boundaries(section.boundaries, (scope, *placed), f"the placements of {section.label}")
+            placement_times = () if section.boundaries else (placement.times for placement in section.placements)
+            add_boundaries(section.boundaries, (scope, *placement_times), f"the placements of {section.label}")
         room = position_of(self._term.catalog, change.room) if change.room else None
         move = move_during(section.placements, hours, room, None, scope)
-        named = move_during(section.placements, hours, None, None, scope).times
+        requested_meetings = move_during(section.placements, hours, None, None, scope).times
         if room is None and not any(period):
-            section.levels = section.levels or coverage(one.times for one in section.placements)
-            move = move._replace(times=named - _level(section.levels, _granted(section)))
-        if not move.times or (any(period) and move.times != named):
+            section.levels = section.levels or coverage(placement.times for placement in section.placements)
+            move = move._replace(times=requested_meetings - _times_with_rooms(section.levels, _granted_count(section)))
+        if not move.times or (any(period) and move.times != requested_meetings):
             when = "now" if scope == ALWAYS else "at these times now"
             problem = f"has no room {change.room}" if change.room else "lacks no room"
             raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} {problem} {when}")
@@ -242,7 +242,7 @@ class RequestedChanges:
         additions = [step for step in section.steps if step.move.room is None]
         if not additions:
             return
-        rooms = [(one.times, one.as_lab) for one in section.staying()]
+        rooms = [(placement.times, placement.as_lab) for placement in section.staying()]
         rooms += [
             (step.move.times, step.move.as_lab) for step in section.steps
             if step.move.room is not None and (step.is_open or step.move.to is not None)
@@ -252,22 +252,22 @@ class RequestedChanges:
         classroom_levels = coverage(placed for placed, as_lab in rooms if not as_lab)
         for step in additions:
             _, to, times, _ = step.move
-            if _level(levels, _granted(section)) & times:
+            if _times_with_rooms(levels, _granted_count(section)) & times:
                 raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} lacks no room at these times now")
             is_lab = to is not None and self._term.catalog.rooms[to].kind == LAB
-            if is_lab and classrooms == _granted(section):
+            if is_lab and classrooms == _granted_count(section):
                 raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} needs a classroom, not a lab")
-            complete = _level(classroom_levels, classrooms)
-            as_lab = is_lab or (classrooms < _granted(section) and complete.overlaps(times))
+            times_with_all_classrooms = _times_with_rooms(classroom_levels, classrooms)
+            as_lab = is_lab or (classrooms < _granted_count(section) and times_with_all_classrooms.overlaps(times))
             step.move = step.move._replace(as_lab=as_lab)
             levels = coverage([times], levels)
             classroom_levels = classroom_levels if as_lab else coverage([times], classroom_levels)
 
 
-def _granted(section: AffectedAllocation) -> int:
+def _granted_count(section: AffectedAllocation) -> int:
     return len(section.stored.classrooms + section.stored.labs + section.stored.mobile)
 
 
-def _level(levels: list[Times], rooms: int) -> Times:
+def _times_with_rooms(levels: list[Times], rooms: int) -> Times:
     """Return the times with at least this many rooms, given the result of `coverage`."""
     return [ALWAYS, *levels][rooms] if rooms <= len(levels) else NEVER

@@ -43,10 +43,10 @@ from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
-_Compared: TypeAlias = tuple[int, str, int, int, bool, Requirements]
-_COMPARED: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
-_FIT: Final = tuple(map(name_on_wire, Requirements._fields))
-"""The wire names of the values that `_compared` returns. The requirements come last."""
+_ComparedValues: TypeAlias = tuple[int, str, int, int, bool, Requirements]
+_COMPARED_FIELDS: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
+_REQUIREMENT_FIELDS: Final = tuple(map(name_on_wire, Requirements._fields))
+"""The wire names of the values that `_compared_values` returns. The requirements come last."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -82,33 +82,28 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
     hold = state.holds.find(command.faculty_id, request_id)
     if hold is not None:
         return _repeat_hold(state, command, hold, now_us)
-    stored = state.finished(command.faculty_id, request_id)
-    if stored is not None:
-        return _repeat_finished(state, command, stored)
+    outcome = state.finished(command.faculty_id, request_id)
+    if outcome is not None:
+        return _repeat_finished(state, command, outcome)
     if command.term in state.closed_terms:
-        closed = term_reason("the term (semester)", command.term, "is closed")
-        return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed))
+        closed_reason = term_reason("the term (semester)", command.term, "is closed")
+        return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason))
     term = state.terms.get(command.term)
     is_known = (command.faculty_id, command.program_id) in state.programs
+    # A UUID request of a known program in an open term adds no name to the log.
     if term is None or not is_known or isinstance(request_id, str):
         bad_name = _bad_new_name(state, command, request_id)
         if bad_name is not None:
             return ReadResult(bad_name_result(command.transaction_id, *bad_name))
     if command.checks and (mistake := slip_in(state, command, term)) is not None:
         return ReadResult(mistake)
+    # A term for which an operator supplied the rooms need not be in the configuration.
     if settings.terms is not None and command.term not in settings.terms and not (term and term.is_listed):
-        after = "is not listed in the configuration (terms)"
-        unknown = term_reason("the term (semester)", command.term, after, _sorted_terms(settings.terms))
-        return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown))
-    if command.fit is not None:
-        catalog = settings.catalog if term is None else term.catalog
-        reason = no_such_room(catalog, command.classrooms, command.labs, command.fit)
-        if reason is not None:
-            return ReadResult(invalid(command.transaction_id, commands.NO_SUCH_ROOM, reason))
-        calendar = settings.calendar_of(command.term) if term is None else term.calendar
-        if calendar is not None and not requested_times(calendar, command.fit.times):
-            reason = f"the request has no meeting within the term, {calendar.first} to {calendar.last}"
-            return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, reason))
+        suffix = "is not listed in the configuration (terms)"
+        unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
+        return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+    if command.fit is not None and (unsatisfiable := _refuse_unsatisfiable(settings, command, command.fit, term)):
+        return ReadResult(unsatisfiable)
     refusal = lack_for(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
     if refusal is not None:
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
@@ -134,16 +129,16 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     if hold is not None:
         return _end_hold(state, hold, transaction_id, command.accept, now_us)
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
-        return ReadResult(_unknown(transaction_id))
+        return ReadResult(_unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
-    ended = [(owner, stored) for owner in faculty_ids if (stored := state.finished(owner, request_id)) is not None]
-    if len(ended) > 1:
+    finished = [(owner, outcome) for owner in faculty_ids if (outcome := state.finished(owner, request_id)) is not None]
+    if len(finished) > 1:
         reason = "several faculties have used this transaction id; send faculty_id"
         return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
-    if not ended:
-        return ReadResult(_unknown(transaction_id))
-    [(faculty_id, stored)] = ended
-    return ReadResult(_result_of(state, transaction_id, faculty_id, stored), stored.seq)
+    if not finished:
+        return ReadResult(_unknown_result(transaction_id))
+    [(faculty_id, outcome)] = finished
+    return ReadResult(_result_of(state, transaction_id, faculty_id, outcome), outcome.seq)
 
 
 def timed_out(transaction_id: str) -> Result:
@@ -175,6 +170,21 @@ def _bad_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) 
     return None
 
 
+def _refuse_unsatisfiable(
+    settings: DecisionSettings, command: Reserve, requirements: Requirements, term: Term | None
+) -> Result | None:
+    """Return a refusal if no room meets the requirements, or if no meeting falls within the term."""
+    catalog = settings.catalog if term is None else term.catalog
+    reason = no_such_room(catalog, command.classrooms, command.labs, requirements)
+    if reason is not None:
+        return invalid(command.transaction_id, commands.NO_SUCH_ROOM, reason)
+    calendar = settings.calendar_of(command.term) if term is None else term.calendar
+    if calendar is not None and not requested_times(calendar, requirements.times):
+        reason = f"the request has no meeting within the term, {calendar.first} to {calendar.last}"
+        return invalid(command.transaction_id, commands.BAD_FIELD, reason)
+    return None
+
+
 def bad_field_result(transaction_id: str, field: str) -> Result:
     """Return a BAD_FIELD refusal for a field with an invalid value, given its name in the wire format."""
     return invalid(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
@@ -190,7 +200,7 @@ def invalid(transaction_id: str, code: str, reason: str) -> Result:
     return Result(transaction_id, commands.INVALID, code, reason)
 
 
-def _unknown(transaction_id: str) -> Result:
+def _unknown_result(transaction_id: str) -> Result:
     return invalid(transaction_id, commands.UNKNOWN_TRANSACTION, "no transaction with this id is known")
 
 
@@ -200,86 +210,118 @@ def _sorted_terms(terms: frozenset[str]) -> tuple[str, ...]:
     return tuple(sorted(terms))
 
 
-def _conflict(command: Reserve, first: _Compared) -> ReadResult:
-    pairs = zip((*_COMPARED, *_FIT), _flat(first), _flat(_compared(command)), strict=True)
+def _conflict_result(command: Reserve, stored_values: _ComparedValues) -> ReadResult:
+    pairs = zip(
+        (*_COMPARED_FIELDS, *_REQUIREMENT_FIELDS),
+        _flatten(stored_values),
+        _flatten(_compared_values(command)),
+        strict=True,
+    )
     reason = conflict_reason(field for field, old, new in pairs if old != new)
     return ReadResult(invalid(command.transaction_id, commands.CONFLICT, reason))
 
 
-def _flat(compared: _Compared) -> tuple[object, ...]:
-    *others, fit = compared
-    return *others, *all_fields(fit)
+def _flatten(compared: _ComparedValues) -> tuple[object, ...]:
+    *values, requirements = compared
+    return *values, *all_fields(requirements)
 
 
 def _repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
-    r = hold.reserved
-    first = (r.program_id, hold.term.name, r.asked_classrooms, r.asked_labs, r.partial, events.fit_of(r) or ANY)
-    if first != _compared(command):
-        return _conflict(command, first)
+    reserved = hold.reserved
+    stored_values = (
+        reserved.program_id,
+        hold.term.name,
+        reserved.asked_classrooms,
+        reserved.asked_labs,
+        reserved.partial,
+        events.fit_of(reserved) or ANY,
+    )
+    if stored_values != _compared_values(command):
+        return _conflict_result(command, stored_values)
     deadline_us = state.holds.deadline_us(hold)
     if now_us >= deadline_us:
         return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
     names = state.catalog_at(hold.term, hold.seq).names
     return ReadResult(
         Proposal(
-            command.transaction_id, names(r.classrooms), names(r.labs), names(r.mobile), deadline_us, command.fit
+            command.transaction_id,
+            names(reserved.classrooms),
+            names(reserved.labs),
+            names(reserved.mobile),
+            deadline_us,
+            command.fit,
         ),
         hold.seq,
-    )  # fmt: skip
+    )
 
 
-def _repeat_finished(state: WriteModel, command: Reserve, stored: TransactionOutcome) -> Decision:
-    term = state.term_numbered(stored.term).name
-    first = (stored.program_id, term, stored.asked_classrooms, stored.asked_labs, stored.partial, stored.fit)
-    original = *first[:-1], state.requested((command.faculty_id, request_id_of(command.transaction_id)), stored)
-    if _compared(command) not in (first, original):
-        return _conflict(command, first)
-    return ReadResult(_result_of(state, command.transaction_id, command.faculty_id, stored), stored.seq)
+def _repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
+    term = state.term_numbered(outcome.term).name
+    stored_values = (
+        outcome.program_id,
+        term,
+        outcome.asked_classrooms,
+        outcome.asked_labs,
+        outcome.partial,
+        outcome.fit,
+    )
+    original_values = (
+        *stored_values[:-1],
+        state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome),
+    )
+    if _compared_values(command) not in (stored_values, original_values):
+        return _conflict_result(command, stored_values)
+    return ReadResult(_result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
 
 
-def _compared(command: Reserve) -> _Compared:
+def _compared_values(command: Reserve) -> _ComparedValues:
     """Return the values that distinguish a retry from a different request with the same faculty and transaction id."""
     return command.program_id, command.term, command.classrooms, command.labs, command.partial, command.fit or ANY
 
 
-def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, stored: TransactionOutcome) -> Result:
+def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:
     """Rebuild a transaction's original result. If its rooms were moved or renamed since, `now` has the current ones."""
-    term = state.term_numbered(stored.term)
-    catalog = state.catalog_at(term, stored.seq)
-    if stored.ending == outcomes.CONFIRMED:
+    term = state.term_numbered(outcome.term)
+    catalog = state.catalog_at(term, outcome.seq)
+    if outcome.ending == outcomes.CONFIRMED:
         names = catalog.names
-        requested = state.requested((faculty_id, request_id_of(transaction_id)), stored)
-        fit = None if requested == ANY else requested
-        result = _accepted(transaction_id, names(stored.classrooms), names(stored.labs), names(stored.mobile), fit)
-        if stored.now is None and catalog is term.catalog:
+        requested = state.requested((faculty_id, request_id_of(transaction_id)), outcome)
+        requirements = None if requested == ANY else requested
+        result = _accepted_result(
+            transaction_id, names(outcome.classrooms), names(outcome.labs), names(outcome.mobile), requirements
+        )
+        if outcome.now is None and catalog is term.catalog:
             return result
-        now = term.catalog.names(stored.positions)
-        return result if stored.now is None and now == names(stored.positions) else result._replace(now=now)
-    if stored.ending == outcomes.DENIED:
-        return _denied(transaction_id, catalog, faculty_id, stored.asked_labs, stored.fit)
-    return _rejected(transaction_id) if stored.ending == outcomes.REJECTED else timed_out(transaction_id)
+        current_rooms = term.catalog.names(outcome.positions)
+        is_unchanged = outcome.now is None and current_rooms == names(outcome.positions)
+        return result if is_unchanged else result._replace(now=current_rooms)
+    if outcome.ending == outcomes.DENIED:
+        return _denied_result(transaction_id, catalog, faculty_id, outcome.asked_labs, outcome.fit)
+    return _rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timed_out(transaction_id)
 
 
-def _accepted(
+def _accepted_result(
     transaction_id: str,
     classrooms: tuple[str, ...],
     labs: tuple[str, ...],
     mobile: tuple[str, ...],
-    fit: Requirements | None,
+    requirements: Requirements | None,
 ) -> Result:
-    return Result(transaction_id, commands.ACCEPTED, None, None, classrooms, labs, mobile, fit)
+    return Result(transaction_id, commands.ACCEPTED, None, None, classrooms, labs, mobile, requirements)
 
 
-def _denied(transaction_id: str, catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> Result:
+def _denied_result(
+    transaction_id: str, catalog: Catalog, faculty_id: int, labs: int, requirements: Requirements
+) -> Result:
     """Return a denial, naming the other faculties for which suitable rooms are reserved."""
-    needed = f" with {needs}" if (needs := str(fit)) else ""
-    others = ", ".join(catalog.keepers(kept_away(catalog, faculty_id, labs, fit))) if catalog.kept else ""
-    besides = f", besides those kept for {others}" if others else ""
-    reason = cut(f"not enough rooms{needed} are free{fit.when}{besides}")
+    needs_text = f" with {needs}" if (needs := str(requirements)) else ""
+    owners = ", ".join(catalog.keepers(kept_away(catalog, faculty_id, labs, requirements))) if catalog.kept else ""
+    owners_text = f", besides those kept for {owners}" if owners else ""
+    reason = cut(f"not enough rooms{needs_text} are free{requirements.when}{owners_text}")
     return Result(transaction_id, commands.DENIED, commands.NOT_ENOUGH_ROOMS, reason)
 
 
-def _rejected(transaction_id: str) -> Result:
+def _rejected_result(transaction_id: str) -> Result:
     return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
 
 
@@ -289,12 +331,12 @@ def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, 
     faculty_id = hold.reserved.faculty_id
     if not accept:
         rejected = event_of(events.Rejected(faculty_id), faculty_actor(faculty_id), hold.request_id)
-        return Accepted((rejected,), _rejected(transaction_id))
+        return Accepted((rejected,), _rejected_result(transaction_id))
     confirmed = event_of(events.Confirmed(faculty_id), faculty_actor(faculty_id), hold.request_id)
     names = hold.term.catalog.names
-    r = hold.reserved
-    rooms = names(r.classrooms), names(r.labs), names(r.mobile)
-    return Accepted((confirmed,), _accepted(transaction_id, *rooms, events.fit_of(r)))
+    reserved = hold.reserved
+    rooms = names(reserved.classrooms), names(reserved.labs), names(reserved.mobile)
+    return Accepted((confirmed,), _accepted_result(transaction_id, *rooms, events.fit_of(reserved)))
 
 
 def _propose(
@@ -313,38 +355,49 @@ def _propose(
         term = Term(command.term, state.terms_ever + 1, settings.catalog)
         new_events += [*opening(state, term, actor, request_id), *configured_dates(settings, term, request_id)]
     catalog = term.catalog
-    policy = settings.policy if command.fit is None else BY_FIT
-    _, faculty_id, _, program_id, _, _, classrooms, labs, partial, fit, _, hold_ms, room, accept = all_fields(command)
-    hold_ms = hold_ms or settings.hold_ms
-    free = (term.free if fit is None else term.free_at(fit.times)) & catalog.open_to(faculty_id)
-    planned = None if room is None else planned_room(catalog, free, classrooms, labs, fit or ANY, room)
-    chosen = planned or choose(policy, catalog, free, classrooms, labs, partial, fit)
-    shortages = _shortages(command, chosen, free & catalog.labs)
+    faculty_id, classrooms, labs, requirements = command.faculty_id, command.classrooms, command.labs, command.fit
+    hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
+    free = (term.free if requirements is None else term.free_at(requirements.times)) & catalog.open_to(faculty_id)
+    selection, policy_number = _select_rooms(settings, command, catalog, free)
+    shortages = _shortages(command, selection, free & catalog.labs)
     if shortages and state.holds.are_overdue(now_us):
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
-    asked = faculty_id, program_id, term.number, classrooms, labs, partial, PLANNED if planned else policy.number
+    request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
-    if chosen is None:
-        denied = events.Denied(*asked, commands.NOT_ENOUGH_ROOMS, *(fit or ANY))
+    if selection is None:
+        denied = events.Denied(*request_fields, commands.NOT_ENOUGH_ROOMS, *(requirements or ANY))
         new_events.append(event_of(denied, actor, request_id))
-        reply = _denied(command.transaction_id, catalog, faculty_id, labs, fit or ANY)
+        reply = _denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
     else:
-        reserved = events.Reserved._make((*asked, hold_ms, *chosen, *(fit or ANY)))
+        reserved = events.Reserved._make((*request_fields, hold_ms, *selection, *(requirements or ANY)))
         new_events.append(event_of(reserved, actor, request_id))
         names = catalog.names
-        rooms = names(chosen.classrooms), names(chosen.labs), names(chosen.mobile)
+        rooms = names(selection.classrooms), names(selection.labs), names(selection.mobile)
         if accept:
-            reply = _accepted(command.transaction_id, *rooms, None if fit == ANY else fit)
+            reply = _accepted_result(command.transaction_id, *rooms, None if requirements == ANY else requirements)
         else:
-            reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, fit)
-    decided = len(new_events) - 1
+            reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, requirements)
+    reported_index = len(new_events) - 1
     for code in shortages:
         if code not in term.alerts:
             new_events.append(event_of(events.AlertRaised(code, term.name), events.SYSTEM_ACTOR, request_id))
-    if accept and chosen is not None:  # after the alerts, as in the log of a full exchange
-        decided = len(new_events)
+    if accept and selection is not None:  # after the alerts, as in the log of a full exchange
+        reported_index = len(new_events)
         new_events.append(event_of(events.Confirmed(faculty_id), actor, request_id))
-    return Accepted(new_events, reply, reports=decided)
+    return Accepted(new_events, reply, reports=reported_index)
+
+
+def _select_rooms(
+    settings: DecisionSettings, command: Reserve, catalog: Catalog, free: int
+) -> tuple[RoomSelection | None, int]:
+    """Return the rooms for a request, or None for a denial, and the number of the policy that decided it."""
+    classrooms, labs, requirements = command.classrooms, command.labs, command.fit
+    if (room := command.planned) is not None:
+        selection = planned_room(catalog, free, classrooms, labs, requirements or ANY, room)
+        if selection is not None:
+            return selection, PLANNED
+    policy = settings.policy if requirements is None else BY_FIT
+    return choose(policy, catalog, free, classrooms, labs, command.partial, requirements), policy.number
 
 
 def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
@@ -356,13 +409,13 @@ def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: 
     if command.faculty_id not in state.faculties:
         new_events.append(event_of(events.FacultyRegistered(command.faculty_id, command.faculty), actor, request_id))
     program = command.faculty_id, command.program_id
-    registered = state.programs.get(program)
-    last = state.asked_as.get(program, registered)
-    if command.program != last:
+    registered_name = state.programs.get(program)
+    previous_name = state.asked_as.get(program, registered_name)
+    if command.program != previous_name:
         # Accept a known program id regardless of the name sent with it. An invalid name is not logged and is treated as
         # the registered name; otherwise the log would imply that the previous name was used again.
-        name = command.program if registered is None or is_name(command.program) else registered
-        if name != last:
+        name = command.program if registered_name is None or is_name(command.program) else registered_name
+        if name != previous_name:
             new_events.append(event_of(events.ProgramRegistered(*program, name), actor, request_id))
     return new_events
 
@@ -387,18 +440,18 @@ def adopting(state: WriteModel, catalog: Catalog, actor: str, request_id: str | 
     return [event_of(events.CatalogAdopted(catalog.catalog_id, *catalog.rows), actor, request_id)]
 
 
-def _shortages(command: Reserve, chosen: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
+def _shortages(command: Reserve, selection: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
     """Return the codes of the room shortage alerts that a request's chosen rooms trigger (requirement A13).
 
     An alert stays active until rooms of the term are freed. Labs do not count as exhausted if there are free labs that
     merely fail the request's requirements.
     """
-    if chosen is None:
+    if selection is None:
         return (commands.NOT_ENOUGH_ROOMS,)
-    missing_labs = command.labs - len(chosen.labs)
-    if not missing_labs and len(chosen.classrooms) == command.classrooms:
+    missing_labs = command.labs - len(selection.labs)
+    if not missing_labs and len(selection.classrooms) == command.classrooms:
         return ()
     are_exhausted = missing_labs and not (free_labs and (command.fit or command.planned))
     labs_exhausted = (commands.LABS_EXHAUSTED,) if are_exhausted else ()
-    whole = len(chosen.classrooms) == command.classrooms and len(chosen.mobile) == missing_labs
-    return labs_exhausted if whole else (*labs_exhausted, commands.NOT_ENOUGH_ROOMS)
+    is_fully_served = len(selection.classrooms) == command.classrooms and len(selection.mobile) == missing_labs
+    return labs_exhausted if is_fully_served else (*labs_exhausted, commands.NOT_ENOUGH_ROOMS)

@@ -60,9 +60,9 @@ class FreeRooms:
 
     def vacate(self, state: WriteModel, taker: TransactionKey) -> None:
         """Free all rooms of a confirmed allocation."""
-        stored = state.finished(*taker)
-        assert stored is not None
-        self.leave(taker, unsplit_rooms(self._term, taker, stored).mask, stored.hours)
+        outcome = state.finished(*taker)
+        assert outcome is not None
+        self.leave(taker, unsplit_rooms(self._term, taker, outcome).mask, outcome.hours)
         if (split := self._term.split.get(taker)) is not None:
             for rooms, times in self._term.occupied_by(split):
                 self.free |= self.timetable.leave_during(rooms, times)
@@ -78,7 +78,7 @@ def section_name(state: WriteModel, taker: TransactionKey) -> str:
     if (hold := state.holds.find(*taker)) is not None:
         program_id, group = hold.reserved.program_id, hold.reserved.group
     else:
-        stored = state.finished(*taker)
-        assert stored is not None
-        program_id, group = stored.program_id, stored.fit.group
+        outcome = state.finished(*taker)
+        assert outcome is not None
+        program_id, group = outcome.program_id, outcome.fit.group
     return f"{state.programs[taker[0], program_id]} {group}".rstrip()

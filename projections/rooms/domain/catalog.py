@@ -102,41 +102,52 @@ def plain_rows(rooms: Iterable[Room]) -> CatalogRows:
 def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
     """Serialize rooms with all their fields, storing each repeated string once in a string table."""
     words: dict[str, int] = {}
-    place = {room.id: position for position, room in enumerate(rooms)}
+    position_by_id = {room.id: position for position, room in enumerate(rooms)}
     rows = tuple(
         (
-            room_id, words.setdefault(kind, len(words)), words.setdefault(building, len(words)), seats,
-            tuple(words.setdefault(label, len(words)) for label in labels), tuple(place[part] for part in parts),
+            room_id,
+            words.setdefault(kind, len(words)),
+            words.setdefault(building, len(words)),
+            seats,
+            tuple(words.setdefault(label, len(words)) for label in labels),
+            tuple(position_by_id[part] for part in parts),
         )
         for room_id, kind, building, seats, labels, parts, _ in rooms
-    )  # fmt: skip
-    kept = tuple((*faculty, positions) for faculty, positions in kept_rooms(rooms))
-    return CatalogRows(rows, tuple(words), tuple(sorted(missing)), kept)
+    )
+    reservations = tuple((*faculty, positions) for faculty, positions in kept_rooms(rooms))
+    return CatalogRows(rows, tuple(words), tuple(sorted(missing)), reservations)
 
 
 def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int, ...]]]:
     """Return each faculty that has reserved rooms, with the positions of those rooms."""
-    kept: dict[OwningFaculty, list[int]] = {}
+    positions_by_faculty: dict[OwningFaculty, list[int]] = {}
     for position, room in enumerate(rooms):
         for faculty in room.kept_for:
-            kept.setdefault(faculty, []).append(position)
-    return [(faculty, tuple(positions)) for faculty, positions in sorted(kept.items())]
+            positions_by_faculty.setdefault(faculty, []).append(position)
+    return [(faculty, tuple(positions)) for faculty, positions in sorted(positions_by_faculty.items())]
 
 
 def rooms_of(rows: CatalogRows) -> tuple[Room, ...]:
     """Deserialize rooms that were stored by `plain_rows` or `rows_of`."""
-    rooms, words, _, kept = rows
+    rooms, words, _, reservations = rows
     if not words:
         return tuple(Room(*row) for row in rooms)
     kept_for: dict[int, tuple[OwningFaculty, ...]] = {}
-    for faculty_id, faculty, positions in kept:
+    for faculty_id, faculty, positions in reservations:
         for position in positions:
             kept_for[position] = (*kept_for.get(position, ()), OwningFaculty(faculty_id, faculty))
     return tuple(
-        Room(room_id, words[kind], words[building], seats, tuple(words[label] for label in labels),
-             tuple(rooms[part][0] for part in parts), kept_for.get(position, ()))
+        Room(
+            id=room_id,
+            kind=words[kind],
+            building=words[building],
+            seats=seats,
+            labels=tuple(words[label] for label in labels),
+            parts=tuple(rooms[part][0] for part in parts),
+            kept_for=kept_for.get(position, ()),
+        )
         for position, (room_id, kind, building, seats, labels, parts) in enumerate(rooms)
-    )  # fmt: skip
+    )
 
 
 def positions_in(rooms: int) -> Iterator[int]:
@@ -217,7 +228,7 @@ class Catalog:
 
         The same rooms produce the same `catalog_id` in any input order.
         """
-        return _validate_and_build(tuple(sorted(rooms, key=_order)), frozenset())
+        return _validate_and_build(tuple(sorted(rooms, key=_sort_key)), frozenset())
 
     @staticmethod
     def from_rows(rows: CatalogRows) -> Catalog:
@@ -232,16 +243,16 @@ class Catalog:
         Raises CatalogInvalid.
         """
         renamed = renamed or {}
-        names = {now: old for old, now in renamed.items()} | dict(renamed)
-        offered = {room.id: room for room in listed.offered}
+        names = {new_id: old_id for old_id, new_id in renamed.items()} | dict(renamed)
+        offered_rooms = {room.id: room for room in listed.offered}
         rooms = []
         for room in self.rooms:
             parts = tuple(names.get(part, part) for part in room.parts)
-            current = room._replace(id=names.get(room.id, room.id), parts=parts)
-            rooms.append(offered.pop(current.id, current))
+            renamed_room = room._replace(id=names.get(room.id, room.id), parts=parts)
+            rooms.append(offered_rooms.pop(renamed_room.id, renamed_room))
         listed_ids = {room.id for room in listed.offered}
         missing = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
-        return _validate_and_build((*rooms, *offered.values()), missing)
+        return _validate_and_build((*rooms, *offered_rooms.values()), missing)
 
     def has_still(self, position: int, before: Catalog) -> bool:
         """Return whether the room at `position` in the older catalog `before` is still listed and unchanged.
@@ -276,8 +287,8 @@ class Catalog:
 
     def keepers(self, rooms: int) -> tuple[str, ...]:
         """Return the names of the faculties for which any of these rooms is reserved."""
-        kept = (self.rooms[position].kept_for for position in positions_in(rooms & self.kept))
-        return tuple(dict.fromkeys(faculty.faculty for faculties in kept for faculty in faculties))
+        room_owners = (self.rooms[position].kept_for for position in positions_in(rooms & self.kept))
+        return tuple(dict.fromkeys(faculty.faculty for faculties in room_owners for faculty in faculties))
 
     @property
     def is_sample(self) -> bool:
@@ -303,30 +314,30 @@ class Catalog:
         return rooms
 
 
-def _order(room: Room) -> tuple[bool, str, str]:
+def _sort_key(room: Room) -> tuple[bool, str, str]:
     return bool(room.parts), room.building, room.id
 
 
 def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
     is_plain = not missing and not any(room.labels or room.parts or room.kept_for for room in rooms)
-    return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_order) else rows_of(rooms, missing)
+    return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_sort_key) else rows_of(rooms, missing)
 
 
-def _packed(rows: CatalogRows) -> bytes:
+def _pack(rows: CatalogRows) -> bytes:
     data: bytes = msgpack.packb(rows.to_plain() if rows.words else rows.rooms)
     return data
 
 
 def _id_of(rows: CatalogRows) -> str:
-    return sha256(_packed(rows)).hexdigest()[:32]
+    return sha256(_pack(rows)).hexdigest()[:32]
 
 
 def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
     if problems := [*_size_problems(rooms), *_join_problems(rooms, missing)]:
         raise CatalogInvalid(problems)
     rows = _rows(rooms, missing)
-    if (size_bytes := len(_packed(rows))) > _CATALOG_BYTES_MAX:
+    if (size_bytes := len(_pack(rows))) > _CATALOG_BYTES_MAX:
         raise CatalogInvalid([f"the catalog is too large: {size_bytes} bytes, but the limit is {_CATALOG_BYTES_MAX}"])
     return _build(rooms, missing, _id_of(rows))
 
@@ -334,42 +345,43 @@ def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Cat
 def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
     if not 0 < len(rooms) <= ROOMS_MAX:
         yield f"a catalog must have 1 to {ROOMS_MAX} rooms, not {len(rooms)}"
-    seen: set[str] = set()
+    seen_ids: set[str] = set()
     for room in rooms:
-        if room.id in seen:
+        if room.id in seen_ids:
             yield f"room id {room.id!r} occurs twice"
-        seen.add(room.id)
+        seen_ids.add(room.id)
     if len({room.building for room in rooms}) > BUILDINGS_MAX:
         yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
 
 
 def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
     """Yield an error message for each invalid joined room (a combination of rooms), ignoring removed rooms."""
-    offered = [room for position, room in enumerate(rooms) if position not in missing]
-    single = {room.id: room for room in offered if not room.parts}
-    for room in offered:
+    offered_rooms = [room for position, room in enumerate(rooms) if position not in missing]
+    single_rooms = {room.id: room for room in offered_rooms if not room.parts}
+    for room in offered_rooms:
         if not room.parts:
             continue
         if len(set(room.parts)) != len(room.parts) or len(room.parts) < 2:
             yield f"joined room {room.id!r} needs two or more different parts"
         for part in room.parts:
-            if part not in single:
+            if part not in single_rooms:
                 yield f"part {part!r} of joined room {room.id!r} is not a single room in the list"
-            elif single[part].kind != room.kind:
-                yield f"part {part!r} of joined room {room.id!r} is a {single[part].kind}, not a {room.kind}"
+            elif single_rooms[part].kind != room.kind:
+                yield f"part {part!r} of joined room {room.id!r} is a {single_rooms[part].kind}, not a {room.kind}"
 
 
 def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> Catalog:
     ids = tuple(room.id for room in rooms)
     bits = _BITS[: len(rooms)]
     if is_joined := any(room.parts for room in rooms):
-        place = {room_id: position for position, room_id in enumerate(ids)}
+        position_by_id = {room_id: position for position, room_id in enumerate(ids)}
         bits = tuple(
-            sum(_BITS[place[part]] for part in room.parts) or bit for room, bit in zip(rooms, bits, strict=True)
+            sum(_BITS[position_by_id[part]] for part in room.parts) or bit
+            for room, bit in zip(rooms, bits, strict=True)
         )
-    single = [position for position, room in enumerate(rooms) if not room.parts and position not in missing]
-    every = sum(bits[position] for position in single)
-    labs = sum(bits[position] for position in single if rooms[position].kind == LAB)
+    single_positions = [position for position, room in enumerate(rooms) if not room.parts and position not in missing]
+    all_rooms = sum(bits[position] for position in single_positions)
+    labs = sum(bits[position] for position in single_positions if rooms[position].kind == LAB)
     kept_for: dict[int, int] = {}
     for faculty, positions in kept_rooms(rooms):
         reserved = sum(_BITS[position] for position in positions)
@@ -381,12 +393,12 @@ def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) ->
         rooms=rooms,
         ids=ids,
         bits=bits,
-        every=every,
-        classrooms=every ^ labs,
+        every=all_rooms,
+        classrooms=all_rooms ^ labs,
         labs=labs,
-        total=len(single),
+        total=len(single_positions),
         labs_total=labs.bit_count(),
-        buildings=tuple(_buildings(index, building_at, every, labs)),
+        buildings=tuple(_buildings(index, building_at, all_rooms, labs)),
         building_at=building_at,
         missing=missing,
         is_joined=is_joined,
@@ -395,23 +407,23 @@ def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) ->
     )
 
 
-def _buildings(names: Iterable[str], building_at: tuple[int, ...], every: int, labs: int) -> Iterable[Building]:
-    sets = [0] * len(set(building_at))
+def _buildings(names: Iterable[str], building_at: tuple[int, ...], all_rooms: int, labs: int) -> Iterable[Building]:
+    room_masks = [0] * len(set(building_at))
     for position, building in enumerate(building_at):
-        sets[building] |= _BITS[position]
-    for name, members in zip(names, sets, strict=True):
-        rooms = members & every
+        room_masks[building] |= _BITS[position]
+    for name, members in zip(names, room_masks, strict=True):
+        rooms = members & all_rooms
         base = max((rooms & -rooms).bit_length() - 1, 0)
         yield Building(name, base, (rooms & ~labs) >> base, (rooms & labs) >> base)
 
 
-def _building_from(building_at: tuple[int, ...], every: int) -> tuple[int, ...]:
-    lowest, found = len(building_at), []
+def _building_from(building_at: tuple[int, ...], all_rooms: int) -> tuple[int, ...]:
+    lowest_index, building_indexes = len(building_at), []
     for position in range(len(building_at) - 1, -1, -1):
-        if every >> position & 1:
-            lowest = min(lowest, building_at[position])
-        found.append(lowest)
-    return tuple(reversed(found))
+        if all_rooms >> position & 1:
+            lowest_index = min(lowest_index, building_at[position])
+        building_indexes.append(lowest_index)
+    return tuple(reversed(building_indexes))
 
 
 def parse_rooms(rows: Iterable[Mapping[str, str]]) -> Catalog:

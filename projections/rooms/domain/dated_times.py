@@ -41,14 +41,14 @@ class DatedTimes(NamedTuple):
         if (calendar := self.calendar) is None:
             return []
         times = self.times
-        each = (times & Times.of(meeting) for meeting in meetings(self.hours or WHOLE_DAYS))
-        return sorted(one for meeting in each for one in calendar.occurrences(meeting))
+        times_by_meeting = (times & Times.of(meeting) for meeting in meetings(self.hours or WHOLE_DAYS))
+        return sorted(occurrence for meeting in times_by_meeting for occurrence in calendar.occurrences(meeting))
 
     def date_ranges(self) -> list[tuple[date, date]]:
         """Return the first and last date of each run that none of the request's other dates interrupts."""
-        own = {one.day for one in self.occurrences()}
-        every = sorted({one.day for one in self._replace(stored=Times.of(self.hours)).occurrences()})
-        runs = (list(days) for is_own, days in groupby(every, key=own.__contains__) if is_own)
+        selected_days = {occurrence.day for occurrence in self.occurrences()}
+        all_days = sorted({occurrence.day for occurrence in self._replace(stored=Times.of(self.hours)).occurrences()})
+        runs = (list(days) for is_selected, days in groupby(all_days, key=selected_days.__contains__) if is_selected)
         return [(days[0], days[-1]) for days in runs]
 
 

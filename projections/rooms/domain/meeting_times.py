@@ -52,20 +52,20 @@ def week_set(numbers: Iterable[int]) -> Weeks:
 
 def each_week(weeks: Weeks) -> Sequence[Weeks]:
     """Split a bitmask of weeks into single-week bitmasks, in ascending order."""
-    found = []
+    single_weeks = []
     while weeks:
-        found.append(weeks & -weeks)
+        single_weeks.append(weeks & -weeks)
         weeks &= weeks - 1
-    return found
+    return single_weeks
 
 
 def runs(weeks: Weeks) -> Sequence[tuple[int, int]]:
     """Return the first and last week number of each range of consecutive weeks."""
-    found: list[tuple[int, int]] = []
+    ranges: list[tuple[int, int]] = []
     for number in (week.bit_length() for week in each_week(weeks)):
-        first, _ = found.pop() if found and found[-1][1] == number - 1 else (number, number)
-        found.append((first, number))
-    return found
+        first, _ = ranges.pop() if ranges and ranges[-1][1] == number - 1 else (number, number)
+        ranges.append((first, number))
+    return ranges
 
 
 def week_texts(weeks: Weeks) -> list[str]:
@@ -78,10 +78,10 @@ def weeks_of(texts: Iterable[str]) -> Weeks:
     weeks = 0
     for text in texts:
         run = _RUN.fullmatch(text)
-        found = week_set(range(int(run[1]), int(run[2] or run[1]) + 1)) if run else 0
-        if not found or found & weeks:
+        range_weeks = week_set(range(int(run[1]), int(run[2] or run[1]) + 1)) if run else 0
+        if not range_weeks or range_weeks & weeks:
             raise ValueError(WEEKS_RULE)
-        weeks |= found
+        weeks |= range_weeks
     if not are_weeks(weeks):
         raise ValueError(WEEKS_RULE)
     return weeks
@@ -134,20 +134,20 @@ def do_meet(one: Hours, other: Hours) -> bool:
     if not one or not other:
         return True
     weeks = weeks_in(one), weeks_in(other)
-    return bool((not all(weeks) or weeks[0] & weeks[1]) and _bits(one) & _bits(other))
+    return bool((not all(weeks) or weeks[0] & weeks[1]) and _slot_mask(one) & _slot_mask(other))
 
 
 def slots_in_common(one: Hours, other: Hours) -> int:
     """Count the five-minute slots that two sets of meeting times share, ignoring their term weeks."""
-    return (_bits(one) & _bits(other)).bit_count()
+    return (_slot_mask(one) & _slot_mask(other)).bit_count()
 
 
-def _bits(hours: Hours) -> int:
+def _slot_mask(hours: Hours) -> int:
     """Return a bitmask with one bit for each five-minute slot of the week that the meetings cover."""
-    bits = 0
+    slot_mask = 0
     for start, end in meetings(hours or (0, SLOTS_A_WEEK)):
-        bits |= (1 << end) - (1 << start)
-    return bits
+        slot_mask |= (1 << end) - (1 << start)
+    return slot_mask
 
 
 def in_order(found: Iterable[tuple[int, int]]) -> Hours:
@@ -157,14 +157,14 @@ def in_order(found: Iterable[tuple[int, int]]) -> Hours:
 
 def hour_texts(hours: Hours) -> list[str]:
     """Format each meeting for messages and exports: `MO 08:00-09:50`."""
-    return [_text(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours)]
+    return [_format_meeting(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours)]
 
 
-def _text(day: int, start: int, end: int) -> str:
-    return f"{DAYS[day]} {_times(start, end - day * SLOTS_A_DAY)}"
+def _format_meeting(day: int, start: int, end: int) -> str:
+    return f"{DAYS[day]} {_format_time_range(start, end - day * SLOTS_A_DAY)}"
 
 
-def _times(start: int, end: int) -> str:
+def _format_time_range(start: int, end: int) -> str:
     return f"{clock(start * SLOT_MINUTES)}-{clock(end * SLOT_MINUTES)}"
 
 
@@ -172,17 +172,21 @@ def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
     """Group meetings by time of day: map (start, end), in five-minute slots from midnight, to their weekdays."""
     days = defaultdict[tuple[int, int], list[int]](list)
     for start, end in meetings(hours):
-        day, begins = divmod(start, SLOTS_A_DAY)
-        days[begins, end - day * SLOTS_A_DAY].append(day)
+        day, start_slot = divmod(start, SLOTS_A_DAY)
+        days[start_slot, end - day * SLOTS_A_DAY].append(day)
     return days
 
 
 def hours_in_short(hours: Hours) -> str:
     """Format meeting times compactly for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
     weeks = f" in weeks {', '.join(week_texts(weeks_in(hours)))}" if weeks_in(hours) else ""
-    return ", ".join(
-        f"{' '.join(DAYS[day] for day in days)} {_times(*times)}" for times, days in by_times(hours).items()
-    ) + weeks
+    return (
+        ", ".join(
+            f"{' '.join(DAYS[day] for day in days)} {_format_time_range(*times)}"
+            for times, days in by_times(hours).items()
+        )
+        + weeks
+    )
 
 
 def clock(minutes: int) -> str:
@@ -193,7 +197,7 @@ def clock(minutes: int) -> str:
 
 def hours_of(texts: Iterable[str]) -> Hours:
     """Parse meetings such as `MO 08:00-09:50`, in any order. Raises ValueError with HOURS_RULE."""
-    found: list[tuple[int, int]] = []
+    spans: list[tuple[int, int]] = []
     for text in texts:
         meeting = _MEETING.fullmatch(text)
         if meeting is None:
@@ -202,9 +206,9 @@ def hours_of(texts: Iterable[str]) -> Hours:
         start, end = (_slot(meeting[hour], meeting[hour + 1]) for hour in (2, 4))
         if end > SLOTS_A_DAY:
             raise ValueError(HOURS_RULE)
-        found.append((midnight + start, midnight + end))
-    hours = in_order(found)
-    if len(hours) < 2 * len(found) or not are_hours(hours):
+        spans.append((midnight + start, midnight + end))
+    hours = in_order(spans)
+    if len(hours) < 2 * len(spans) or not are_hours(hours):
         raise ValueError(HOURS_RULE)
     return hours
 

@@ -43,7 +43,7 @@ def spelling(name: str) -> str:
 @lru_cache(maxsize=8_192)
 def in_order(name: str) -> tuple[str | int, ...]:
     """Return a natural sort key, which compares numbers by value: 1.2 sorts before 1.13."""
-    return tuple(int(part) if place % 2 else part for place, part in enumerate(_NUMBER.split(plain(name))))
+    return tuple(int(part) if index % 2 else part for index, part in enumerate(_NUMBER.split(plain(name))))
 
 
 @lru_cache(maxsize=4_096)
@@ -90,59 +90,59 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
     importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
     """
-    removed, new = _differing(before, listed)
-    found: dict[str, str] = {}
-    for old, now in said:
-        if old in removed and now in new and now not in found.values():
-            found[old] = now
-    numbers = {(room.building, _number(room)): name for name, room in new.items() if name not in found.values()}
-    for old, room in removed.items():
-        if old not in found and (building_and_number := (room.building, _number(room))) in numbers:
-            found[old] = numbers.pop(building_and_number)
-    return found
+    removed, added = _removed_and_added(before, listed)
+    renames: dict[str, str] = {}
+    for old_id, new_id in said:
+        if old_id in removed and new_id in added and new_id not in renames.values():
+            renames[old_id] = new_id
+    numbers = {
+        (room.building, _room_number(room)): name for name, room in added.items() if name not in renames.values()
+    }
+    for old_id, room in removed.items():
+        if old_id not in renames and (building_and_number := (room.building, _room_number(room))) in numbers:
+            renames[old_id] = numbers.pop(building_and_number)
+    return renames
 
 
-def perhaps_renamed(
-    before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
-) -> dict[str, str]:
+def perhaps_renamed(before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]) -> dict[str, str]:
     """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`renamed`)."""
-    removed, new = _differing(before, listed)
+    removed, added = _removed_and_added(before, listed)
     buildings = {room.building for room in listed.offered}
-    left = {name: room for name, room in new.items() if name not in known.values()}
-    found: dict[str, str] = {}
-    for old in (removed[name] for name in rooms if name in removed and name not in known):
+    unmatched_rooms = {name: room for name, room in added.items() if name not in known.values()}
+    renames: dict[str, str] = {}
+    for old_room in (removed[name] for name in rooms if name in removed and name not in known):
         candidates = [
-            name for name, room in left.items()
-            if room.kind == old.kind and (room.building == old.building or old.building not in buildings)
+            name for name, room in unmatched_rooms.items()
+            if room.kind == old_room.kind and (room.building == old_room.building or old_room.building not in buildings)
         ]  # fmt: skip
         is_only_change = len(candidates) == len(removed) - len(known) == 1
-        alike = candidates if is_only_change else [name for name in candidates if _are_alike(old.id, name)]
-        if alike:
-            found[old.id] = alike[0]
-            del left[alike[0]]
-    return found
+        matches = candidates if is_only_change else [name for name in candidates if _are_alike(old_room.id, name)]
+        if matches:
+            renames[old_room.id] = matches[0]
+            del unmatched_rooms[matches[0]]
+    return renames
 
 
-def _differing(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
+def _removed_and_added(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
     """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
-    old, new = ({room.id: room for room in catalog.offered} for catalog in (before, listed))
+    old_rooms, new_rooms = ({room.id: room for room in catalog.offered} for catalog in (before, listed))
     return (
-        {name: room for name, room in old.items() if name not in new},
-        {name: room for name, room in new.items() if name not in old},
+        {name: room for name, room in old_rooms.items() if name not in new_rooms},
+        {name: room for name, room in new_rooms.items() if name not in old_rooms},
     )
 
 
-def _number(room: Room) -> str:
+def _room_number(room: Room) -> str:
     """Return a room's id without the building-name prefix, which each part of a joined room may have."""
     return "+".join(part.strip().removeprefix(f"{room.building} ") for part in room.id.split("+"))
 
 
-def _are_alike(one: str, other: str) -> bool:
+def _are_alike(room_id: str, other_id: str) -> bool:
     """Return whether two room ids probably name the same room.
 
-    They must contain the same numbers. If `one` has no numbers, either id must contain all words of the other.
+    They must contain the same numbers. If `room_id` has no numbers, either id must contain all words of the other.
     """
-    if numbers := _NUMBERS.findall(spelling(one)):
-        return numbers == _NUMBERS.findall(spelling(other))
-    words, others = (set(_WORDS.findall(spelling(name))) for name in (one, other))
-    return words <= others or others <= words
+    if numbers := _NUMBERS.findall(spelling(room_id)):
+        return numbers == _NUMBERS.findall(spelling(other_id))
+    words, other_words = (set(_WORDS.findall(spelling(name))) for name in (room_id, other_id))
+    return words <= other_words or other_words <= words

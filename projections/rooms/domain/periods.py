@@ -79,7 +79,7 @@ class Times:
     def of(hours: Hours) -> Times:
         """Return the times of a request (`Requirements.times`). A request without hours has all times."""
         weeks = weeks_in(hours) or ALL_WEEKS
-        return Times(_merged((start, end, weeks) for start, end in meetings(hours or WHOLE_DAYS)))
+        return Times(_merge_spans((start, end, weeks) for start, end in meetings(hours or WHOLE_DAYS)))
 
     @staticmethod
     def during(periods: Iterable[Sequence[Any]] | None) -> Times:
@@ -105,16 +105,16 @@ class Times:
 
     def weeks_during(self, start: int, end: int) -> Weeks:
         """Return the weeks in which the set contains any slot from `start` to just before `end`."""
-        found = 0
+        matching_weeks = 0
         for first, last, weeks in self.spans:
             if first < end and start < last:
-                found |= weeks
-        return found
+                matching_weeks |= weeks
+        return matching_weeks
 
     def on_days(self, weeks_by_day: Sequence[Weeks]) -> Times:
         """Keep only the given weeks of each weekday, Monday first."""
         return Times(
-            _merged((start, end, weeks & weeks_by_day[start // SLOTS_A_DAY]) for start, end, weeks in self.spans)
+            _merge_spans((start, end, weeks & weeks_by_day[start // SLOTS_A_DAY]) for start, end, weeks in self.spans)
         )
 
     @property
@@ -127,25 +127,25 @@ class Times:
         for start, end, weeks in self.spans:
             for part in _split_weeks(weeks):
                 by_weeks.setdefault(part, []).append((start, end))
-        found = []
+        periods = []
         for weeks, spans in by_weeks.items():
             for index in range(0, len(spans), MEETINGS_MAX):
                 hours = in_order(spans[index : index + MEETINGS_MAX])
                 if hours == WHOLE_DAYS:
-                    found.append(Period((), weeks))
+                    periods.append(Period((), weeks))
                 else:
-                    found.append(Period(hours, 0 if weeks == ALL_WEEKS else weeks))
-        return tuple(found)
+                    periods.append(Period(hours, 0 if weeks == ALL_WEEKS else weeks))
+        return tuple(periods)
 
 
 @lru_cache(maxsize=4_096)  # the sections that one correction moves have few distinct times
-def _combine(one: Times, other: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
-    own_changes, other_changes = _changes_of_weeks(one), _changes_of_weeks(other)
-    spans, own, others = [], 0, 0
-    for start, end in pairwise(sorted(own_changes.keys() | other_changes.keys())):
-        own, others = own_changes.get(start, own), other_changes.get(start, others)
-        spans.append((start, end, operation(own, others)))
-    return Times(_merged(spans))
+def _combine(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
+    left_changes, right_changes = _changes_of_weeks(left), _changes_of_weeks(right)
+    spans, left_weeks, right_weeks = [], 0, 0
+    for start, end in pairwise(sorted(left_changes.keys() | right_changes.keys())):
+        left_weeks, right_weeks = left_changes.get(start, left_weeks), right_changes.get(start, right_weeks)
+        spans.append((start, end, operation(left_weeks, right_weeks)))
+    return Times(_merge_spans(spans))
 
 
 def _changes_of_weeks(times: Times) -> dict[int, Weeks]:
@@ -153,23 +153,23 @@ def _changes_of_weeks(times: Times) -> dict[int, Weeks]:
     return {end: 0 for _, end, _ in times.spans} | {start: weeks for start, _, weeks in times.spans}
 
 
-def _without(weeks: Weeks, others: Weeks) -> Weeks:
-    return weeks & ~others
+def _without(weeks: Weeks, excluded_weeks: Weeks) -> Weeks:
+    return weeks & ~excluded_weeks
 
 
 def union(sets: Iterable[Times]) -> Times:
     return reduce(or_, sets, NEVER)
 
 
-def _merged(spans: Iterable[Span]) -> tuple[Span, ...]:
+def _merge_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
     """Drop the empty spans of a sorted sequence, and join those that continue each other within a day."""
-    found: list[Span] = []
+    merged_spans: list[Span] = []
     for start, end, weeks in spans:
-        if found and found[-1][1:] == (start, weeks) and start % SLOTS_A_DAY:
-            found[-1] = found[-1][0], end, weeks
+        if merged_spans and merged_spans[-1][1:] == (start, weeks) and start % SLOTS_A_DAY:
+            merged_spans[-1] = merged_spans[-1][0], end, weeks
         elif weeks:
-            found.append((start, end, weeks))
-    return tuple(found)
+            merged_spans.append((start, end, weeks))
+    return tuple(merged_spans)
 
 
 def _split_weeks(weeks: Weeks) -> Iterator[Weeks]:

@@ -66,30 +66,36 @@ def whole_meetings(hours: Hours, times: Times) -> Times:
     """Return the meetings of a request that overlap `times`. A request without hours is divided at any time."""
     if not hours:
         return times
-    touched = ((start, end, times.weeks_during(start, end)) for start, end in meetings(hours))
-    return Times(tuple(touched)) & Times.of(hours)  # the intersection also merges the spans
+    spans = ((start, end, times.weeks_during(start, end)) for start, end in meetings(hours))
+    return Times(tuple(spans)) & Times.of(hours)  # the intersection also merges the spans
 
 
 def move_during(placements: Placements, hours: Hours, room: int | None, to: int | None, times: Times) -> Move:
     """Return the move of those meetings in `room` that overlap `times`. Its times are empty if there are none."""
-    affected = Times.of(hours) if times == ALWAYS else whole_meetings(hours, times)
+    affected_times = Times.of(hours) if times == ALWAYS else whole_meetings(hours, times)
     if room is None:
-        return Move(None, to, affected)
-    _, placed, as_lab = next((one for one in placements if one.room == room), Placement(room, NEVER))
-    return Move(room, to, affected if placed == affected else affected & placed, as_lab)
+        return Move(None, to, affected_times)
+    _, placed_times, as_lab = next(
+        (placement for placement in placements if placement.room == room), Placement(room, NEVER)
+    )
+    return Move(room, to, affected_times if placed_times == affected_times else affected_times & placed_times, as_lab)
 
 
 def moved(placements: Placements, moves: Sequence[Move]) -> Placements:
     """Apply moves simultaneously. A room that the allocation still has at other times keeps its purpose."""
-    rooms = {one.room: one for one in placements}
+    rooms = {placement.room: placement for placement in placements}
     for room, _, times, _ in moves:
         if room is not None:
             rooms[room] = rooms[room]._replace(times=rooms[room].times - times)
-    rooms = {room: one for room, one in rooms.items() if one.times}
+    rooms = {room: placement for room, placement in rooms.items() if placement.times}
     for _, to, times, as_lab in moves:
         if to is not None:
-            had = rooms.get(to)
-            rooms[to] = Placement(to, times, as_lab) if had is None else had._replace(times=had.times | times)
+            existing_placement = rooms.get(to)
+            rooms[to] = (
+                Placement(to, times, as_lab)
+                if existing_placement is None
+                else existing_placement._replace(times=existing_placement.times | times)
+            )
     return tuple(rooms[room] for room in sorted(rooms))
 
 
@@ -108,9 +114,12 @@ def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placemen
     """
     if before == after:
         return placements
-    old, new, unchanged = Times.of(before), Times.of(after), unchanged_meetings(before, after)
-    changed = (one._replace(times=new if one.times == old else one.times & unchanged) for one in placements)
-    return tuple(one for one in changed if one.times)
+    old_times, new_times, unchanged = Times.of(before), Times.of(after), unchanged_meetings(before, after)
+    adjusted_placements = (
+        placement._replace(times=new_times if placement.times == old_times else placement.times & unchanged)
+        for placement in placements
+    )
+    return tuple(placement for placement in adjusted_placements if placement.times)
 
 
 def coverage(sets: Iterable[Times], earlier: Iterable[Times] = ()) -> list[Times]:
@@ -123,15 +132,15 @@ def coverage(sets: Iterable[Times], earlier: Iterable[Times] = ()) -> list[Times
         if levels and levels[-1] == times == levels[0]:  # the common case of many rooms with the same times
             levels.append(times)
             continue
-        carried = times
+        carry = times
         for index, level in enumerate(levels):
-            levels[index], carried = level | carried, level & carried
-        if carried:
-            levels.append(carried)
+            levels[index], carry = level | carry, level & carry
+        if carry:
+            levels.append(carry)
     return levels
 
 
 def unplaced_times(placements: Placements, hours: Hours) -> Times:
     """Return the times at which an allocation has no room, or fewer rooms than at its other times."""
-    levels = coverage(one.times for one in placements)
+    levels = coverage(placement.times for placement in placements)
     return Times.of(hours) - (levels[-1] if levels else NEVER)

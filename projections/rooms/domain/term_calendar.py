@@ -96,7 +96,7 @@ class TermCalendar:
         class_days = term_days
         for first, last, _ in self.breaks:
             days_off = self._weeks_by_day(first, last)
-            class_days = tuple(weeks & ~off for weeks, off in zip(class_days, days_off, strict=True))
+            class_days = tuple(weeks & ~off_weeks for weeks, off_weeks in zip(class_days, days_off, strict=True))
         object.__setattr__(self, "term_days", term_days)
         object.__setattr__(self, "class_days", class_days)
 
@@ -116,9 +116,9 @@ class TermCalendar:
                 raise InvalidCalendar("break_reversed", name=name, first=first, last=last)
             if first < self.first or last > self.last:
                 raise InvalidCalendar("break_outside", name=name, day=first, first=self.first, last=self.last)
-        for one, other in pairwise(self.breaks):
-            if one.first == other.first:  # a break is removed by its first day
-                raise InvalidCalendar("break_twice", day=one.first, name=one.name, other=other.name)
+        for earlier, later in pairwise(self.breaks):
+            if earlier.first == later.first:  # a break is removed by its first day
+                raise InvalidCalendar("break_twice", day=earlier.first, name=earlier.name, other=later.name)
 
     @staticmethod
     def from_plain(first: str, last: str, breaks: Iterable[Sequence[str]] = ()) -> TermCalendar:
@@ -152,7 +152,7 @@ class TermCalendar:
         return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
 
     def break_on(self, day: date) -> Break | None:
-        return next((one for one in self.breaks if one.first <= day <= one.last), None)
+        return next((term_break for term_break in self.breaks if term_break.first <= day <= term_break.last), None)
 
     def times(self, first: date, last: date, hours: Hours = ()) -> Times:
         """Return the times from `first` to `last` inclusive, optionally only at some weekly hours.
@@ -165,13 +165,15 @@ class TermCalendar:
             if day not in self:
                 nearest = min(max(day, self.first), self.last)
                 raise InvalidDates(f"{day} is not within the term, {self.first} to {self.last}", nearest)
-        if found := Times.of(hours).on_days(self._weeks_by_day(first, last)):
-            return found
-        days = [one.day for one in self.occurrences(Times.of(hours))]
-        meant = min(days, key=lambda day: (day < first, abs(day - first)), default=None)
+        if selected_times := Times.of(hours).on_days(self._weeks_by_day(first, last)):
+            return selected_times
+        days = [occurrence.day for occurrence in self.occurrences(Times.of(hours))]
+        suggestion = min(days, key=lambda day: (day < first, abs(day - first)), default=None)
         weekdays = " or ".join(dict.fromkeys(_DAY_NAMES[start // SLOTS_A_DAY] for start, _ in meetings(hours)))
         problem = f"{first} is a {_DAY_NAMES[first.weekday()]}, not a" if first == last else f"{first} to {last} has no"
-        raise InvalidDates(f"{problem} {weekdays}" + (f"; did you mean {meant}?" if meant else ""), meant)
+        raise InvalidDates(
+            f"{problem} {weekdays}" + (f"; did you mean {suggestion}?" if suggestion else ""), suggestion
+        )
 
     def periods(self, first: date, last: date, hours: Hours = ()) -> tuple[Period, ...]:
         """Return `times` in the format of a correction's `at`. Raises InvalidDates."""
@@ -190,8 +192,10 @@ class TermCalendar:
 
     def _next_year(self, day: date, earliest: date) -> date | None:
         """Suggest a fix for a wrong year: the term's latest date with that day and month, if not before `earliest`."""
-        days = (self.last - timedelta(back) for back in range((self.last - max(earliest, self.first)).days + 1))
-        return next((other for other in days if (other.month, other.day) == (day.month, day.day)), None)
+        days = (
+            self.last - timedelta(days_back) for days_back in range((self.last - max(earliest, self.first)).days + 1)
+        )
+        return next((candidate for candidate in days if (candidate.month, candidate.day) == (day.month, day.day)), None)
 
     def _weeks_by_day(self, first: date, last: date) -> tuple[Weeks, ...]:
         weeks = [0] * len(DAYS)

@@ -25,9 +25,9 @@ def request_id_of(transaction_id: str) -> str | bytes:
         raw = bytes.fromhex(digits)
     except ValueError:
         return transaction_id
-    t = transaction_id
-    canonical = len(raw) == 16 and raw.hex() == digits and t[8] == t[13] == t[18] == t[23] == "-"
-    return raw if canonical else transaction_id
+    text = transaction_id
+    is_canonical = len(raw) == 16 and raw.hex() == digits and text[8] == text[13] == text[18] == text[23] == "-"
+    return raw if is_canonical else transaction_id
 
 
 def transaction_id_of(request_id: str | bytes) -> str:
@@ -43,8 +43,8 @@ def act_key(actor: str, request_id: str | bytes) -> bytes:
 
     It never collides with the key of a room request (`session_key`).
     """
-    named = request_id if isinstance(request_id, bytes) else request_id.encode()
-    return _ACT_KEY + blake2b(actor.encode() + b"\0" + named, digest_size=_DIGEST_BYTES).digest()
+    id_bytes = request_id if isinstance(request_id, bytes) else request_id.encode()
+    return _ACT_KEY + blake2b(actor.encode() + b"\0" + id_bytes, digest_size=_DIGEST_BYTES).digest()
 
 
 def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
@@ -66,10 +66,10 @@ def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | byte
 
     The key of a long request id contains only a digest; `long_ids` maps such keys to their ids.
     """
-    faculty_id, named = int.from_bytes(key[1:5], "big"), key[5:]
+    faculty_id, id_bytes = int.from_bytes(key[1:5], "big"), key[5:]
     if not key[0]:
-        return faculty_id, named
-    return faculty_id, long_ids[key] if has_digest(key) else named.decode()
+        return faculty_id, id_bytes
+    return faculty_id, long_ids[key] if has_digest(key) else id_bytes.decode()
 
 
 def has_digest(key: bytes) -> bool:

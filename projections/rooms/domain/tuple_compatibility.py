@@ -16,17 +16,17 @@ def added_fields(*names: str) -> Callable[[type[T]], type[T]]:
     `_replace` and `_asdict` work for every field; to unpack or index all fields, use `all_fields`.
     """
 
-    def decorate(kind: Any) -> Any:
-        fields, create, make = kind._fields, kind.__new__, kind._make
+    def decorate(tuple_type: Any) -> Any:
+        fields, create, make = tuple_type._fields, tuple_type.__new__, tuple_type._make
         length = len(fields) - len(names)
-        assert fields[length:] == names, f"{names} are not the last fields of {kind.__name__}"
-        defaults = kind._added_defaults = tuple(kind._field_defaults[name] for name in names)
+        assert fields[length:] == names, f"{names} are not the last fields of {tuple_type.__name__}"
+        defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in names)
 
         @wraps(create)
-        def _new(cls: Any, *values: Any, **named: Any) -> Any:
-            if len(values) == length and not named:
+        def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
+            if len(values) == length and not keywords:
                 return tuple.__new__(cls, values)
-            record = create(cls, *values, **named)
+            record = create(cls, *values, **keywords)
             return tuple.__new__(cls, record[:length]) if record[length:] == defaults else record
 
         def _make(cls: Any, values: Iterable[Any]) -> Any:
@@ -42,13 +42,13 @@ def added_fields(*names: str) -> Callable[[type[T]], type[T]]:
             return type(self)(**_asdict(self) | changes)
 
         def _repr(self: Any) -> str:
-            return f"{kind.__name__}({', '.join(map('{}={!r}'.format, fields, self))})"
+            return f"{tuple_type.__name__}({', '.join(map('{}={!r}'.format, fields, self))})"
 
-        kind.__new__, kind._make, kind.__repr__ = _new, classmethod(_make), _repr
-        kind._asdict, kind._replace, kind.__replace__ = _asdict, _replace, _replace
+        tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
+        tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
         for index, (name, default) in enumerate(zip(names, defaults, strict=True), start=length):
-            setattr(kind, name, _optional_field(index, default))
-        return kind
+            setattr(tuple_type, name, _optional_field(index, default))
+        return tuple_type
 
     return decorate
 

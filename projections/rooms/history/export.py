@@ -22,7 +22,7 @@ Body = dict[str, Any]
 Row = tuple[int, int, int, str, str, str, str]
 """An exported event: the values of the dict from `EventExporter.feed`, with the body encoded as JSON."""
 
-_NAMELESS: Final = frozenset(
+_SKIPPABLE_EVENTS: Final = frozenset(
     (name, version)
     for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
     for version in range(1, events.VERSIONS[name] + 1)
@@ -73,21 +73,21 @@ class EventExporter:
         self._advance(batch)
         digest = batch.hash.hex()
         for entry in batch.entries:
-            body = self._text(entry, batch.ts_us, encode)
+            body = self._body_json(entry, batch.ts_us, encode)
             yield batch.first_seq + entry.offset, batch.epoch, batch.ts_us, entry.actor, entry.type, digest, body
 
     def skip(self, batch: Batch) -> None:
         """Skip the next batch, recording only the names that later events need. Raises UnknownEvent."""
         self._advance(batch)
         for entry in batch.entries:
-            if entry[2:4] not in _NAMELESS:
+            if entry[2:4] not in _SKIPPABLE_EVENTS:
                 self._body(entry, batch.ts_us)
 
     def _advance(self, batch: Batch) -> None:
         assert batch.first_seq == self._next_seq, f"expected seq {self._next_seq}, not {batch.first_seq}"
         self._next_seq = batch.last_seq + 1
 
-    def _text(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
+    def _body_json(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
         """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
         if entry.application != NAME or entry.type not in (events.Reserved.__name__, events.Confirmed.__name__):
             return encode(self._body(entry, ts_us))
@@ -95,56 +95,69 @@ class EventExporter:
         if not isinstance(record, events.Reserved):
             return f'{{"transaction_id": {transaction_id}, "faculty_id": {record[0]}}}'
         program = record.faculty_id, record.program_id
-        registered, asked_as = self._programs[program], self._asked_as[program]
-        called = "" if asked_as == registered else f'"asked_as": {encode(asked_as)}, '
+        registered_name, asked_as = self._programs[program], self._asked_as[program]
+        asked_as_json = "" if asked_as == registered_name else f'"asked_as": {encode(asked_as)}, '
         term, catalog = self._terms[record.term]
-        fit, names = self._fit(record), catalog.names
+        requirements, names = self._requirement_fields(record), catalog.names
+        requirements_json = f"{encode(requirements)[1:-1]}, " if requirements else ""
         return (
             f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}, '
-            f'"program_id": {record.program_id}, "program": {encode(registered)}, {called}"term": {encode(term)}, '
+            f'"program_id": {record.program_id}, "program": {encode(registered_name)}, '
+            f'{asked_as_json}"term": {encode(term)}, '
             f'"asked": {{"classrooms": {record.asked_classrooms}, "labs": {record.asked_labs}}}, '
             f'"partial": {"true" if record.partial else "false"}, "policy": {encode(POLICY_NAMES[record.policy])}, '
-            f'{f"{encode(fit)[1:-1]}, " if fit else ""}"classrooms": {_list(encode, names(record.classrooms))}, '
-            f'"labs": {_list(encode, names(record.labs))}, "mobile": {_list(encode, names(record.mobile))}, '
+            f'{requirements_json}"classrooms": {_list_json(encode, names(record.classrooms))}, '
+            f'"labs": {_list_json(encode, names(record.labs))}, "mobile": {_list_json(encode, names(record.mobile))}, '
             f'"deadline": {ts_us + record.hold_ms * 1_000}}}'
         )
 
     def _body(self, entry: LogEntry, ts_us: int) -> Any:
         if entry.application == kernel.APPLICATION:
-            return _plain(kernel.read(entry)._asdict())
+            return _to_json_types(kernel.read(entry)._asdict())
         if entry.application != NAME:
-            return _plain(entry.body)
-        return self._spell(record_of(entry), entry.request_id, ts_us)
+            return _to_json_types(entry.body)
+        return self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
 
-    def _spell(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
+    def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
         match record:
             case events.Reserved():
-                return self._asked(record, request_id) | self._fit(record) | self._held(record, ts_us)
+                return (
+                    self._request_fields(record, request_id)
+                    | self._requirement_fields(record)
+                    | self._proposal_fields(record, ts_us)
+                )
             case events.Confirmed() | events.Rejected() | events.Expired() | events.Released():
                 return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
             case events.Denied():
-                return self._asked(record, request_id) | self._fit(record) | {"code": record.code}
+                return (
+                    self._request_fields(record, request_id) | self._requirement_fields(record) | {"code": record.code}
+                )
             case events.CatalogAdopted():
                 catalog = Catalog.from_rows(CatalogRows(*record[1:]))
                 self._catalogs[record.catalog_id] = catalog
-                return {"catalog_id": record.catalog_id, "rooms": _rooms(catalog)}
+                return {"catalog_id": record.catalog_id, "rooms": _room_bodies(catalog)}
             case events.TermOpened():
                 catalog = self._catalogs[record.catalog_id]
                 self._terms[record.number] = record.term, catalog
-                return {"term": record.term, "catalog_id": record.catalog_id, "rooms": _rooms(catalog)}
+                return {"term": record.term, "catalog_id": record.catalog_id, "rooms": _room_bodies(catalog)}
             case events.TermRelisted():
-                (term, before), catalog = self._terms[record.number], self._catalogs[record.catalog_id]
+                (term, old_catalog), catalog = self._terms[record.number], self._catalogs[record.catalog_id]
                 self._terms[record.number] = term, catalog
-                names = {before.ids[position]: catalog.ids[position] for position in record.renamed}
-                more = {"renamed": names} if names else {}
-                return {"term": term, "catalog_id": record.catalog_id, "rooms": _rooms(catalog), **more}
+                names = {old_catalog.ids[position]: catalog.ids[position] for position in record.renamed}
+                optional_fields = {"renamed": names} if names else {}
+                return {
+                    "term": term,
+                    "catalog_id": record.catalog_id,
+                    "rooms": _room_bodies(catalog),
+                    **optional_fields,
+                }
             case events.TermDated():
-                pauses = [{"first": first, "last": last, "name": name} for first, last, name in record.pauses]
+                breaks = [{"first": first, "last": last, "name": name} for first, last, name in record.pauses]
                 term = self._terms[record.number][0]
                 self.calendars[term] = TermCalendar.from_plain(*record[1:])
-                return {"term": term, "first": record.first, "last": record.last, "pauses": pauses}
+                return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
             case events.Corrected():
-                return self._corrected(record)
+                return self._correction_body(record)
             case events.TermClosed():
                 return {"term": self._terms[record.number][0]}
             case events.ProgramRegistered():
@@ -155,11 +168,11 @@ class EventExporter:
             case events.FacultyRegistered() | events.AlertRaised():
                 return record._asdict()
 
-    def _corrected(self, record: events.Corrected) -> Body:
+    def _correction_body(self, record: events.Corrected) -> Body:
         term, catalog = self._terms[record.number]
         body: Body = {
             "term": term,
-            "changes": [_change(catalog, events.PlacementMoved(*change)) for change in record.changes],
+            "changes": [_change_body(catalog, events.PlacementMoved(*change)) for change in record.changes],
             "closed": list(catalog.names(record.closed)),
             "reopened": list(catalog.names(record.reopened)),
             "reason": record.reason,
@@ -167,7 +180,7 @@ class EventExporter:
         if record.at is not None:
             body["at"] = [Period(*period).texts() for period in record.at]
         if record.amendments:
-            body["amendments"] = [_amendment(events.Amended(*amended)) for amended in record.amendments]
+            body["amendments"] = [_amendment_body(events.Amended(*amendment)) for amendment in record.amendments]
         if record.closures:
             body["closures"] = [
                 {"room": catalog.ids[room], "closed": closes, **Period(hours, weeks).texts()}
@@ -175,27 +188,27 @@ class EventExporter:
             ]
         return body
 
-    def _asked(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
+    def _request_fields(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
         program = record.faculty_id, record.program_id
-        registered, asked_as = self._programs[program], self._asked_as[program]
+        registered_name, asked_as = self._programs[program], self._asked_as[program]
         return {
             "transaction_id": transaction_id_of(request_id),
             "faculty_id": record.faculty_id,
             "program_id": record.program_id,
-            "program": registered,
-            **({} if asked_as == registered else {"asked_as": asked_as}),
+            "program": registered_name,
+            **({} if asked_as == registered_name else {"asked_as": asked_as}),
             "term": self._terms[record.term][0],
             "asked": {"classrooms": record.asked_classrooms, "labs": record.asked_labs},
             "partial": record.partial,
             "policy": POLICY_NAMES[record.policy],
         }
 
-    def _fit(self, record: events.Reserved | events.Denied) -> Body:
+    def _requirement_fields(self, record: events.Reserved | events.Denied) -> Body:
         """Return the request's requirements, or an empty dict if it has none."""
-        fit = events.fit_of(record)
-        return {} if fit is None else fit.told()
+        requirements = events.fit_of(record)
+        return {} if requirements is None else requirements.told()
 
-    def _held(self, record: events.Reserved, ts_us: int) -> Body:
+    def _proposal_fields(self, record: events.Reserved, ts_us: int) -> Body:
         catalog = self._terms[record.term][1]
         return {
             "classrooms": list(catalog.names(record.classrooms)),
@@ -205,7 +218,7 @@ class EventExporter:
         }
 
 
-def _change(catalog: Catalog, change: events.PlacementMoved) -> Body:
+def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
     faculty_id, request_id, room, to, hours, weeks, as_lab = change
     return {
         "transaction_id": transaction_id_of(request_id),
@@ -218,37 +231,37 @@ def _change(catalog: Catalog, change: events.PlacementMoved) -> Body:
     }
 
 
-def _amendment(amended: events.Amended) -> Body:
+def _amendment_body(amendment: events.Amended) -> Body:
     return {
-        "transaction_id": transaction_id_of(amended.request_id),
-        "faculty_id": amended.faculty_id,
-        "seats": amended.seats,
-        "hours": hour_texts(amended.hours),
-        "weeks": week_texts(amended.weeks),
+        "transaction_id": transaction_id_of(amendment.request_id),
+        "faculty_id": amendment.faculty_id,
+        "seats": amendment.seats,
+        "hours": hour_texts(amendment.hours),
+        "weeks": week_texts(amendment.weeks),
     }
 
 
 @lru_cache(maxsize=1)  # most terms use the same catalog as the previous term
-def _rooms(catalog: Catalog) -> list[Body]:
-    return [_room(room) for room in catalog.offered]
+def _room_bodies(catalog: Catalog) -> list[Body]:
+    return [_room_body(room) for room in catalog.offered]
 
 
-def _list(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
+def _list_json(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
     return encode(names) if names else "[]"
 
 
-def _room(room: Room) -> Body:
+def _room_body(room: Room) -> Body:
     """Return the fields of a room, omitting `labels`, `parts` and `kept_for` if they are empty."""
     kept_for = [faculty._asdict() for faculty in room.kept_for]
-    more = {"labels": list(room.labels), "parts": list(room.parts), "kept_for": kept_for}
-    more = {name: value for name, value in more.items() if value}
-    return dict(zip(Room._fields[:PLAIN_FIELDS], room, strict=False)) | more
+    optional_fields = {"labels": list(room.labels), "parts": list(room.parts), "kept_for": kept_for}
+    optional_fields = {name: value for name, value in optional_fields.items() if value}
+    return dict(zip(Room._fields[:PLAIN_FIELDS], room, strict=False)) | optional_fields
 
 
-def _plain(value: Any) -> Any:
+def _to_json_types(value: Any) -> Any:
     """Convert a log value to JSON types. Bytes become hexadecimal strings."""
     if isinstance(value, dict):
-        return {name: _plain(item) for name, item in value.items()}
+        return {name: _to_json_types(item) for name, item in value.items()}
     if isinstance(value, tuple | list):
-        return [_plain(item) for item in value]
+        return [_to_json_types(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value

@@ -217,9 +217,9 @@ class LatencyReadModel:
             case events.ProgramRegistered(faculty_id, program_id, program):
                 self._programs.setdefault((faculty_id, program_id), program)
             case events.Reserved() as reserved:
-                self._on_asked(reserved, entry, batch)
+                self._on_request(reserved, entry, batch)
             case events.Denied() as denied:
-                row = self._on_asked(denied, entry, batch)
+                row = self._on_request(denied, entry, batch)
                 if row.told in (None, DENIED):
                     row.code = denied.code
                 self._on_end(row, DENIED, entry, batch)
@@ -228,9 +228,9 @@ class LatencyReadModel:
                 self._on_end(row, _ENDINGS[entry.type], entry, batch)
             case _:
                 return
-        self._note_first_event(batch)
+        self._record_first_event_time(batch)
 
-    def _on_asked(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> RequestLatency:
+    def _on_request(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> RequestLatency:
         row = self._row_of(record.faculty_id, entry.request_id)
         row.program_id = record.program_id
         row.program = self._programs[record.faculty_id, record.program_id]
@@ -242,7 +242,7 @@ class LatencyReadModel:
         row.seq, row.epoch = batch.first_seq + entry.offset, batch.epoch
         row.ended = status
 
-    def _note_first_event(self, batch: Batch) -> None:
+    def _record_first_event_time(self, batch: Batch) -> None:
         if self.recoveries and self.recoveries[-1].first_event_ms is None:
             waited_ms = (batch.ts_us - self.recoveries[-1].ts_us) / 1_000
             self.recoveries[-1] = self.recoveries[-1]._replace(first_event_ms=waited_ms)
@@ -261,7 +261,7 @@ class LatencyReadModel:
         row = self._row_of(timing.faculty_id, request_id_of(timing.transaction_id))
         row.pattern = row.pattern or timing.pattern
         if source.kind == SERVER:
-            _take_from_server(row, source.name, timing)
+            _add_server_sample(row, source.name, timing)
             return
         row.program_id = row.program_id or timing.program_id
         row.program = row.program or self._programs.get((timing.faculty_id, timing.program_id))
@@ -328,21 +328,20 @@ class LatencyReadModel:
         return model
 
 
-def _take_from_server(row: RequestLatency, server: str, timing: LatencySample) -> None:
+def _add_server_sample(row: RequestLatency, server: str, sample: LatencySample) -> None:
     """Add a server's latency measurement to a request's row.
 
     The time from request to result (`sol_res`) is known only if one server handled the whole transaction, so it is
     missing after a failover.
     """
-    match timing.leg:
+    match sample.leg:
         case "sol_prop" if row.server_sol_prop_us is None:
-            row.server_sol_prop_us = timing.us
-            row.server, row.server_began_us = server, timing.ended_us - timing.us
+            row.server_sol_prop_us = sample.us
+            row.server, row.server_began_us = server, sample.ended_us - sample.us
         case "ack_res" if row.server_ack_res_us is None:
-            row.server_ack_res_us = timing.us
+            row.server_ack_res_us = sample.us
             if row.server == server and row.server_began_us is not None:
-                row.server_sol_res_us = timing.ended_us - row.server_began_us
+                row.server_sol_res_us = sample.ended_us - row.server_began_us
         case "sol_res" if row.server_sol_res_us is None:
-            row.server, row.server_began_us = server, timing.ended_us - timing.us
-            row.server_sol_res_us = timing.us
-
+            row.server, row.server_began_us = server, sample.ended_us - sample.us
+            row.server_sol_res_us = sample.us

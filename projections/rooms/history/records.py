@@ -47,8 +47,8 @@ class RequestParameters(NamedTuple):
     @classmethod
     def from_plain(cls, *fields: Any) -> RequestParameters:
         """Build an instance from the plain fields stored in a snapshot."""
-        *others, fit = fields
-        return cls._make((*others, fit and Requirements(*fit)))
+        *other_fields, requirements = fields
+        return cls._make((*other_fields, requirements and Requirements(*requirements)))
 
 
 class NonRequestEvent(NamedTuple):
@@ -183,25 +183,46 @@ class TermRoomHistory:
     def to_plain(self) -> Plain:
         """Return the term as plain data for `from_plain`. Catalogs are referenced by id."""
         return (
-            self.name, self.opened_seq, self.closed_seq, tuple(self.former.items()), tuple(sorted(self.shared)),
+            self.name,
+            self.opened_seq,
+            self.closed_seq,
+            tuple(self.former.items()),
+            tuple(sorted(self.shared)),
             tuple((seq, catalog.catalog_id) for seq, catalog in self._catalogs),
             tuple((seq, closed.to_bytes((closed.bit_length() + 7) // 8, "big")) for seq, closed in self._closings),
             tuple((position, marks.tobytes()) for position, marks in self.given.items()),
-            tuple((position, tuple(handovers)) for position, handovers in self.moved.items()),
-            tuple((*one[:2], one.times.spans, one.scope.spans, one.closes) for one in self.closure_changes),
+            tuple((position, tuple(reassignments)) for position, reassignments in self.moved.items()),
+            tuple(
+                (*change[:2], change.times.spans, change.scope.spans, change.closes) for change in self.closure_changes
+            ),
             tuple((seq, calendar.to_plain()) for seq, calendar in self._calendars),
-        )  # fmt: skip
+        )
 
     @classmethod
     def from_plain(cls, plain: Any, catalogs: Mapping[str, Catalog]) -> TermRoomHistory:
         """Rebuild a term from the output of `to_plain`. `catalogs` maps catalog ids to catalogs."""
-        name, opened_seq, closed_seq, former, shared, listed, closings, given, moved, closures, calendars = plain
-        term = cls(name, catalogs[listed[0][1]], opened_seq)
-        term.closed_seq, term.former, term.shared = closed_seq, dict(former), set(shared)
-        term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in listed]
+        (
+            name,
+            opened_seq,
+            closed_seq,
+            former_names,
+            shared_positions,
+            catalog_ids,
+            closings,
+            proposal_marks,
+            saved_reassignments,
+            closures,
+            calendars,
+        ) = plain
+        term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
+        term.closed_seq, term.former, term.shared = closed_seq, dict(former_names), set(shared_positions)
+        term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in catalog_ids]
         term._closings = [(seq, int.from_bytes(closed, "big")) for seq, closed in closings]
-        term.given = {position: array("I", marks) for position, marks in given}
-        term.moved = {position: [RoomReassignment(*one) for one in handovers] for position, handovers in moved}
+        term.given = {position: array("I", marks) for position, marks in proposal_marks}
+        term.moved = {
+            position: [RoomReassignment(*fields) for fields in reassignments]
+            for position, reassignments in saved_reassignments
+        }
         term.closure_changes = [
             ClosureChange(seq, room, Times(times), Times(scope), closes) for seq, room, times, scope, closes in closures
         ]
@@ -214,22 +235,22 @@ class TermRoomHistory:
 
     def calendar_at(self, seq: int) -> TermCalendar | None:
         """Return the term's dates after event `seq`, or None if it had none."""
-        return next((calendar for since, calendar in reversed(self._calendars) if since <= seq), None)
+        return next((calendar for since_seq, calendar in reversed(self._calendars) if since_seq <= seq), None)
 
     def set_calendar(self, seq: int, calendar: TermCalendar) -> None:
         self._calendars.append((seq, calendar))
 
     def closures_at(self, seq: int) -> dict[int, Times]:
         """Return the times at which each closed single room was closed after event `seq`, by position."""
-        latest = {one.room: one.times for one in self.closure_changes if one.seq <= seq}
-        return {room: times for room, times in latest.items() if times}
+        latest_times = {change.room: change.times for change in self.closure_changes if change.seq <= seq}
+        return {room: times for room, times in latest_times.items() if times}
 
     def change_closures(self, seq: int, closures: Mapping[int, Times], scopes: Mapping[int, Times]) -> None:
         """Record the new closures of single rooms after a correction that closed or reopened them at `scopes`."""
-        before = self.closures_at(seq)
+        old_closures = self.closures_at(seq)
         self.closure_changes += [
             ClosureChange(seq, room, times, scopes[room], closes=times.overlaps(scopes[room]))
-            for room, times in closures.items() if times != before.get(room, NEVER)
+            for room, times in closures.items() if times != old_closures.get(room, NEVER)
         ]  # fmt: skip
         closed = sum(1 << room for room, times in closures.items() if times == ALWAYS)
         self.close(seq, closed, sum(1 << room for room in closures) ^ closed)
@@ -269,8 +290,8 @@ class TermRoomHistory:
         """
         self.former |= {self.catalog.ids[position]: position for position in renamed}
         self._catalogs.append((seq, catalog))
-        removed = [room for room in self.closures_at(seq) if not catalog.every >> room & 1]
-        self.change_closures(seq, dict.fromkeys(removed, NEVER), dict.fromkeys(removed, ALWAYS))
+        removed_rooms = [room for room in self.closures_at(seq) if not catalog.every >> room & 1]
+        self.change_closures(seq, dict.fromkeys(removed_rooms, NEVER), dict.fromkeys(removed_rooms, ALWAYS))
 
     def closed_at(self, seq: int) -> int:
         """Return the bit set of the rooms that were closed for the whole term as of event `seq`."""
@@ -279,16 +300,16 @@ class TermRoomHistory:
     def closed_during(self, seq: int, hours: Hours) -> int:
         """Return the bit set of the rooms whose closure kept a request for `hours` from getting them after `seq`."""
         closures = self.closures_at(seq)
-        wanted = requested_times(self.calendar_at(seq), hours)
-        blocked = sum(1 << room for room, times in closures.items() if not hours or times.overlaps(wanted))
-        return blocked | self.closed_at(seq)
+        wanted_times = requested_times(self.calendar_at(seq), hours)
+        blocked_rooms = sum(1 << room for room, times in closures.items() if not hours or times.overlaps(wanted_times))
+        return blocked_rooms | self.closed_at(seq)
 
     def closed_since(self, position: int) -> int | None:
         """Return the sequence number of the event that closed a room, or None if the room is not closed now."""
-        since = None
+        since_seq = None
         for seq, closed in self._closings:
-            since = (since or seq) if closed >> position & 1 else None
-        return since
+            since_seq = (since_seq or seq) if closed >> position & 1 else None
+        return since_seq
 
     def close(self, seq: int, closed: int, reopened: int) -> None:
         """Close and reopen rooms, given as bit sets, at event `seq`."""

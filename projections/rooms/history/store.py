@@ -488,9 +488,7 @@ class RequestHistory:
         fit = self.wish_of(row).fit
         return () if fit is None else fit.times
 
-    def holders(
-        self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None
-    ) -> Iterator[OccupiedRoom]:
+    def holders(self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None) -> Iterator[OccupiedRoom]:
         """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several.
 
         `rooms` limits the result to these single rooms and the joined rooms that contain them.

@@ -32,26 +32,26 @@ Apply: TypeAlias = Callable[[Sequence[Amendment]], Result | None]
 def amend_in_batches(rows: Sequence[RowAmendment], apply: Apply) -> AmendmentBatches:
     """Apply the amendments together, so that sections can exchange their times, except those that find no room."""
     batches: list[Sequence[Amendment]] = []
-    refused: dict[Amendment, Result] = {}
+    refusals: dict[Amendment, Result] = {}
 
     def attempt(batch: Sequence[RowAmendment]) -> None:
-        dropped: list[RowAmendment] = []
+        dropped_rows: list[RowAmendment] = []
         while batch and (refusal := apply([row.amendment for row in batch])) is not None:
             if len(batch) == 1:
-                refused[batch[0].amendment], batch = refusal, ()
-            elif without := _without_room(batch, refusal):
-                dropped, batch = dropped + without, [row for row in batch if row not in without]
+                refusals[batch[0].amendment], batch = refusal, ()
+            elif roomless_rows := _without_room(batch, refusal):
+                dropped_rows, batch = dropped_rows + roomless_rows, [row for row in batch if row not in roomless_rows]
             else:  # too large for one correction, or the refusal names no section
                 middle = len(batch) // 2
                 attempt(batch[:middle])
                 batch = batch[middle:]
         if batch:
             batches.append([row.amendment for row in batch])
-        for row in dropped:  # it may have competed with another one that was dropped
+        for row in dropped_rows:  # it may have competed with another one that was dropped
             attempt([row])
 
     attempt(sorted(rows, key=lambda row: row.amendment.hours is None))  # new times stay together if it is split
-    return AmendmentBatches(batches, refused)
+    return AmendmentBatches(batches, refusals)
 
 
 def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAmendment]:
@@ -63,7 +63,7 @@ def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAme
     def is_named(program: str, fit: Requirements) -> bool:
         if isinstance(sections := values.get("sections"), Sequence):
             return f"{program} {fit.group}".rstrip() in sections
-        named = [values.get(name) for name in ("program", "hours", "weeks")]
-        return named == [program, hour_texts(fit.hours), week_texts(fit.weeks)]
+        named_values = [values.get(name) for name in ("program", "hours", "weeks")]
+        return named_values == [program, hour_texts(fit.hours), week_texts(fit.weeks)]
 
     return [row for row in batch if row.amendment.hours is not None and is_named(row.program, row.fit)]

@@ -62,9 +62,11 @@ class ExistingRequest(NamedTuple):
     names: frozenset[str]
 
     def superseded(self, catalog: Catalog) -> SupersededAllocation:
-        sent, now = self.original, self.outcome
-        rooms = catalog.names(now.positions)
-        return SupersededAllocation(sent.transaction_id, sent.faculty_id, now.hours, rooms, now.fit.seats)
+        original, outcome = self.original, self.outcome
+        rooms = catalog.names(outcome.positions)
+        return SupersededAllocation(
+            original.transaction_id, original.faculty_id, outcome.hours, rooms, outcome.fit.seats
+        )
 
 
 class RowMatch(NamedTuple):
@@ -96,8 +98,8 @@ def match_rows(
 
     A row that was denied before counts as changed only with `again` or `replaces`, since it is not sent otherwise.
     """
-    timed = {index: row for index, row in enumerate(rows) if (row.fit or ANY).hours}
-    matcher = _Matcher(timed, state, term) if timed else None
+    timed_rows = {index: row for index, row in enumerate(rows) if (row.fit or ANY).hours}
+    matcher = _Matcher(timed_rows, state, term) if timed_rows else None
     return {} if matcher is None else matcher.matches(retries=again or replaces, replaces=replaces)
 
 
@@ -106,73 +108,95 @@ def _existing_requests(state: WriteModel, term: Term) -> Iterator[ExistingReques
         if outcome.hours:
             program, counts = state.programs[key[0], outcome.program_id], (outcome.asked_classrooms, outcome.asked_labs)
             fit = state.requested(key, outcome)
-            sent = ImportedRequest(0, transaction_id_of(key[1]), key[0], program, *counts, fit)
-            yield ExistingRequest(sent, outcome, names_of(program, outcome.fit))
+            original = ImportedRequest(0, transaction_id_of(key[1]), key[0], program, *counts, fit)
+            yield ExistingRequest(original, outcome, names_of(program, outcome.fit))
 
 
 def _values(fit: Requirements) -> tuple[object, ...]:
     return fit.seats, fit.hours, fit.weeks
 
 
-def _is_same_activity(row: Requirements, old: Requirements) -> bool:
+def _is_same_activity(row: Requirements, existing_request: Requirements) -> bool:
     """Return false for an exam and the weekly classes of its section, neither of which supersedes the other."""
-    fewer, more = sorted(fit.weeks.bit_count() or WEEKS_MAX for fit in (row, old))
-    return fewer > EXAM_WEEKS_MAX or more <= EXAM_WEEKS_MAX or (row.hours, row.seats) == (old.hours, old.seats)
+    fewer_weeks, more_weeks = sorted(fit.weeks.bit_count() or WEEKS_MAX for fit in (row, existing_request))
+    return (
+        fewer_weeks > EXAM_WEEKS_MAX
+        or more_weeks <= EXAM_WEEKS_MAX
+        or (row.hours, row.seats) == (existing_request.hours, existing_request.seats)
+    )
 
 
 class _Matcher:
     def __init__(self, rows: _Rows, state: WriteModel, term: Term) -> None:
         self._rows, self._state, self._term = rows, state, term
         self._listed = {name for row in rows.values() for name in names_of(row.program, row.fit)}
-        self._unmatched = {old.original.key: old for old in _existing_requests(state, term)}
+        self._unmatched = {
+            existing_request.original.key: existing_request for existing_request in _existing_requests(state, term)
+        }
         self._by_name = defaultdict[str, list[ExistingRequest]](list)
-        for old in self._unmatched.values():
-            for name in old.names:
-                self._by_name[name].append(old)
+        for existing_request in self._unmatched.values():
+            for name in existing_request.names:
+                self._by_name[name].append(existing_request)
 
     def matches(self, *, retries: bool, replaces: bool) -> Mapping[int, RowMatch]:
-        found: dict[int, RowMatch] = {}
+        matches: dict[int, RowMatch] = {}
         for by_id in (True, False):
             for index, row in self._rows.items():
-                if index not in found and (old := self._unchanged(row, by_id=by_id, replaces=replaces)):
-                    found[index] = RowMatch(self._unmatched.pop(old.original.key))
-        unchanged = dict(found)
-        pending = {index: row for index, row in self._rows.items() if index not in found and self._is_new(row, retries)}
+                if index not in matches and (existing_request := self._unchanged(row, by_id=by_id, replaces=replaces)):
+                    matches[index] = RowMatch(self._unmatched.pop(existing_request.original.key))
+        unchanged = dict(matches)
+        pending = {
+            index: row for index, row in self._rows.items() if index not in matches and self._is_new(row, retries)
+        }
         former = self._former(pending)
-        for index, olds in former.items():
-            amendable = [old for old in olds if self._can_amend(pending[index], old)]
-            found[index] = RowMatch(None, olds, amendable[0] if amendable else None)
-        for olds in former.values():
-            for old in olds:
-                self._unmatched.pop(old.original.key, None)
-        for index, old in self._regrouped(pending):
-            match = found.get(index, RowMatch())
-            found[index] = match._replace(former=[*match.former, old])
+        for index, former_requests in former.items():
+            amendable = [
+                existing_request
+                for existing_request in former_requests
+                if self._can_amend(pending[index], existing_request)
+            ]
+            matches[index] = RowMatch(None, former_requests, amendable[0] if amendable else None)
+        for former_requests in former.values():
+            for existing_request in former_requests:
+                self._unmatched.pop(existing_request.original.key, None)
+        for index, existing_request in self._regrouped(pending):
+            match = matches.get(index, RowMatch())
+            matches[index] = match._replace(former=[*match.former, existing_request])
         for index, match in unchanged.items() if replaces else ():
             assert match.unchanged is not None
-            found[index] = match._replace(former=self._left_over(self._rows[index], match.unchanged))
-        return found
+            matches[index] = match._replace(former=self._left_over(self._rows[index], match.unchanged))
+        return matches
 
     def _candidates(self, row: ImportedRequest) -> Sequence[ExistingRequest]:
         """Return the unmatched requests of a row's sections. Cross-listed sections may be of different faculties."""
-        fit, found = row.fit or ANY, {}
+        fit, candidates = row.fit or ANY, {}
         for name in sorted(names_of(row.program, fit)):
-            for old in self._by_name.get(name, ()):
-                is_own = old.original.course == row.course or fit.also or old.outcome.fit.also
-                if is_own and old.original.key in self._unmatched:
-                    found[old.original.key] = old
-        own = found.pop(row.key, None)
-        others = [old for old in found.values() if _is_same_activity(fit, old.outcome.fit)]
-        return others if own is None else [own, *others]
+            for existing_request in self._by_name.get(name, ()):
+                is_same_course = (
+                    existing_request.original.course == row.course or fit.also or existing_request.outcome.fit.also
+                )
+                if is_same_course and existing_request.original.key in self._unmatched:
+                    candidates[existing_request.original.key] = existing_request
+        same_id_request = candidates.pop(row.key, None)
+        other_requests = [
+            existing_request
+            for existing_request in candidates.values()
+            if _is_same_activity(fit, existing_request.outcome.fit)
+        ]
+        return other_requests if same_id_request is None else [same_id_request, *other_requests]
 
     def _unchanged(self, row: ImportedRequest, *, by_id: bool, replaces: bool) -> ExistingRequest | None:
         fit = row.fit or ANY
-        for old in self._candidates(row):
+        for existing_request in self._candidates(row):
             # Equal requests without a section name may be parallel classes, unless an amendment made them equal.
-            is_certain = fit.group or replaces or old.original.fit != old.outcome.fit
-            is_match = old.original.key == row.key if by_id else is_certain
-            if is_match and _values(fit) == _values(old.outcome.fit) and self._can_amend(row, old):
-                return old
+            is_certain = fit.group or replaces or existing_request.original.fit != existing_request.outcome.fit
+            is_match = existing_request.original.key == row.key if by_id else is_certain
+            if (
+                is_match
+                and _values(fit) == _values(existing_request.outcome.fit)
+                and self._can_amend(row, existing_request)
+            ):
+                return existing_request
         return None
 
     def _is_new(self, row: ImportedRequest, retries: bool) -> bool:
@@ -180,19 +204,19 @@ class _Matcher:
         outcome = self._state.finished(*key)
         return self._state.holds.find(*key) is None if outcome is None else retries or outcome.ending == CONFIRMED
 
-    def _can_amend(self, row: ImportedRequest, old: ExistingRequest) -> bool:
+    def _can_amend(self, row: ImportedRequest, existing_request: ExistingRequest) -> bool:
         """Return whether a request serves a row once it has the row's enrollment and times.
 
         Required features cannot be amended. New ones are acceptable only if the section stays in rooms that have them.
         """
-        fit, now = row.fit or ANY, old.outcome
-        is_same_size = (row.classrooms, row.labs) == (now.asked_classrooms, now.asked_labs)
-        if not is_same_size or names_of(row.program, fit) != old.names & self._listed:
+        fit, outcome = row.fit or ANY, existing_request.outcome
+        is_same_size = (row.classrooms, row.labs) == (outcome.asked_classrooms, outcome.asked_labs)
+        if not is_same_size or names_of(row.program, fit) != existing_request.names & self._listed:
             return False
-        if set(fit.needs) <= set(now.fit.needs):
+        if set(fit.needs) <= set(outcome.fit.needs):
             return True
-        suitable = suited(self._term.catalog, fit._replace(seats=0) if fit.seats == now.fit.seats else fit)
-        return fit.times == now.hours and all(suitable >> room & 1 for room in now.positions)
+        suitable = suited(self._term.catalog, fit._replace(seats=0) if fit.seats == outcome.fit.seats else fit)
+        return fit.times == outcome.hours and all(suitable >> room & 1 for room in outcome.positions)
 
     def _former(self, pending: _Rows) -> Mapping[int, Sequence[ExistingRequest]]:
         """Distribute the unmatched requests of each section among its changed rows, in file order.
@@ -203,23 +227,37 @@ class _Matcher:
         by_section = defaultdict[object, list[int]](list)
         for index, row in pending.items():
             by_section[row.faculty_id, names_of(row.program, row.fit)].append(index)
-        found = defaultdict[int, list[ExistingRequest]](list)
+        former_by_row = defaultdict[int, list[ExistingRequest]](list)
         for indexes in by_section.values():
-            wanted = {index: self._candidates(pending[index]) for index in indexes}
-            olds = list({old.original.key: old for each in wanted.values() for old in each}.values())
+            candidates_by_row = {index: self._candidates(pending[index]) for index in indexes}
+            former_requests = list(
+                {
+                    existing_request.original.key: existing_request
+                    for candidates in candidates_by_row.values()
+                    for existing_request in candidates
+                }.values()
+            )
             fits = {index: pending[index].fit or ANY for index in indexes}
-            is_surplus, unplaced = len(olds) > len(indexes), []
-            for old in olds:
-                rows = [index for index in indexes if old in wanted[index]]
-                same = [index for index in rows if fits[index].times == old.outcome.hours and index not in found]
-                if same:
-                    found[same[0]].append(old)
+            is_surplus, unplaced = len(former_requests) > len(indexes), []
+            for existing_request in former_requests:
+                rows = [index for index in indexes if existing_request in candidates_by_row[index]]
+                same_time_rows = [
+                    index
+                    for index in rows
+                    if fits[index].times == existing_request.outcome.hours and index not in former_by_row
+                ]
+                if same_time_rows:
+                    former_by_row[same_time_rows[0]].append(existing_request)
                 elif is_surplus:
-                    rows = [one for one in rows if fits[one].group and do_meet(old.outcome.hours, fits[one].times)]
-                unplaced += [(old, rows)] if rows and not same else []
-            for old, rows in unplaced:
-                found[min(rows, key=lambda index: len(found.get(index, ())))].append(old)
-        return found
+                    rows = [
+                        index
+                        for index in rows
+                        if fits[index].group and do_meet(existing_request.outcome.hours, fits[index].times)
+                    ]
+                unplaced += [(existing_request, rows)] if rows and not same_time_rows else []
+            for existing_request, rows in unplaced:
+                former_by_row[min(rows, key=lambda index: len(former_by_row.get(index, ())))].append(existing_request)
+        return former_by_row
 
     def _regrouped(self, pending: _Rows) -> Iterator[tuple[int, ExistingRequest]]:
         """Yield the rows for which an unmatched request was made when the file was read differently.
@@ -227,33 +265,39 @@ class _Matcher:
         Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A request
         counts if new rows with its section, enrollment and all words of its name cover each of its meetings.
         """
-        listed = {row.course for row in self._rows.values()}
+        listed_courses = {row.course for row in self._rows.values()}
         by_meeting = defaultdict[object, list[int]](list)
         for index, row in pending.items():
             fit = row.fit or ANY
             for meeting in meetings(fit.hours):
                 by_meeting[row.faculty_id, fit.group, fit.seats, meeting].append(index)
 
-        def successor(old: ExistingRequest, meeting: tuple[int, int]) -> int | None:
-            sent, fit = old.original, old.outcome.fit
-            for index in by_meeting.get((sent.faculty_id, fit.group, fit.seats, meeting), ()):
+        def successor(existing_request: ExistingRequest, meeting: tuple[int, int]) -> int | None:
+            original, fit = existing_request.original, existing_request.outcome.fit
+            for index in by_meeting.get((original.faculty_id, fit.group, fit.seats, meeting), ()):
                 row = pending[index]
-                has_words = {*sent.program.split()} <= {*row.program.split()}
-                has_name = row.program == sent.program if sent.course in listed else has_words
+                has_words = {*original.program.split()} <= {*row.program.split()}
+                has_name = row.program == original.program if original.course in listed_courses else has_words
                 if has_name and do_meet(fit.times, (row.fit or ANY).times):
                     return index
             return None
 
-        for old in self._unmatched.values():
-            indexes = dict.fromkeys(successor(old, meeting) for meeting in meetings(old.outcome.fit.hours))
+        for existing_request in self._unmatched.values():
+            indexes = dict.fromkeys(
+                successor(existing_request, meeting) for meeting in meetings(existing_request.outcome.fit.hours)
+            )
             if None not in indexes:
-                yield from ((index, old) for index in indexes if index is not None)
+                yield from ((index, existing_request) for index in indexes if index is not None)
 
-    def _left_over(self, row: ImportedRequest, own: ExistingRequest) -> Sequence[ExistingRequest]:
-        """Return the requests that an interrupted import replaced with `own` but did not release."""
+    def _left_over(self, row: ImportedRequest, current_request: ExistingRequest) -> Sequence[ExistingRequest]:
+        """Return the requests that an interrupted import replaced with `current_request` but did not release."""
         fit = row.fit or ANY
         return [
-            old for old in self._candidates(row)
-            if fit.group and old.outcome.seq < own.outcome.seq and do_meet(old.outcome.hours, fit.times)
-            and old.names <= own.names and not self._can_amend(row, old)
-        ]  # fmt: skip
+            existing_request
+            for existing_request in self._candidates(row)
+            if fit.group
+            and existing_request.outcome.seq < current_request.outcome.seq
+            and do_meet(existing_request.outcome.hours, fit.times)
+            and existing_request.names <= current_request.names
+            and not self._can_amend(row, existing_request)
+        ]

@@ -52,18 +52,22 @@ def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacemen
     [event] = decision.events
     term, sections = state.terms[command.term], []
     names: dict[int | None, str] = dict(enumerate(term.catalog.ids))
-    for key, (fit, placements, moves) in allocations_after(Corrected(*event.body), state.placements).items():
-        unplaced = DatedTimes(unplaced_times(placements, fit.times), fit.times, term.calendar)
-        shown = [
+    for key, (requirements, placements, moves) in allocations_after(Corrected(*event.body), state.placements).items():
+        unplaced = DatedTimes(unplaced_times(placements, requirements.times), requirements.times, term.calendar)
+        previewed_moves = [
             PreviewedMove(names.get(room), names.get(to), unplaced._replace(stored=times))
             for room, to, times, _ in moves
         ]
-        rooms = [term.catalog.rooms[one.room] for one in placements]
+        rooms = [term.catalog.rooms[placement.room] for placement in placements]
         sections.append(
             PreviewedSection(
-                key[0], transaction_id_of(key[1]), section_name(state, key), fit,
-                [move for move in shown if move.when.times], unplaced if unplaced.times else None,
-                [room.id for room in rooms if 0 < room.seats < fit.seats],
+                faculty_id=key[0],
+                transaction_id=transaction_id_of(key[1]),
+                name=section_name(state, key),
+                fit=requirements,
+                moves=[move for move in previewed_moves if move.when.times],
+                unplaced=unplaced if unplaced.times else None,
+                over_capacity=[room.id for room in rooms if 0 < room.seats < requirements.seats],
             )
-        )  # fmt: skip
-    return CorrectionPreview(decision.answer, sorted(sections, key=lambda one: one.unplaced is None))
+        )
+    return CorrectionPreview(decision.answer, sorted(sections, key=lambda section: section.unplaced is None))

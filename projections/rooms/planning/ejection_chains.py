@@ -32,16 +32,18 @@ def add_by_moving(assignment: Assignment, order: Sequence[int], goes_on: Callabl
     `goes_on` is called with the number of new sections that have a room; false ends the search.
     """
     problem = assignment.problem
-    placeable = sum(map(bool, problem.candidates)) - len(problem.homes)
+    placeable_count = sum(map(bool, problem.candidates)) - len(problem.homes)
     for section in order:
         if not assignment.unassigned >> section & 1 or cannot_join(assignment, section, ~assignment.unassigned):
             continue
-        unmoved = assignment.unmoved()
-        moves_left = CHANGES_MAX - (len(problem.homes) - unmoved.bit_count())  # all moves must fit into one correction
+        unmoved_sections = assignment.unmoved()
+        moves_left = CHANGES_MAX - (
+            len(problem.homes) - unmoved_sections.bit_count()
+        )  # all moves must fit into one correction
         for moves in range(min(MOVES_MAX, moves_left) + 1):
-            if not goes_on(placeable - assignment.unassigned.bit_count()):
+            if not goes_on(placeable_count - assignment.unassigned.bit_count()):
                 return
-            chain = _Chain(assignment, unmoved)
+            chain = _Chain(assignment, unmoved_sections)
             if any(chain.place([section], 0, moves, displaced) for displaced in range(moves, DISPLACED_MAX + 1)):
                 assignment.commit()
                 break
@@ -50,8 +52,8 @@ def add_by_moving(assignment: Assignment, order: Sequence[int], goes_on: Callabl
 class _Chain:
     """One search, limited to ATTEMPTS_MAX. `unmoved` holds the existing allocations that are in their own rooms."""
 
-    def __init__(self, assignment: Assignment, unmoved: int) -> None:
-        self._assignment, self._unmoved, self._attempts = assignment, unmoved, 0
+    def __init__(self, assignment: Assignment, unmoved_sections: int) -> None:
+        self._assignment, self._unmoved, self._attempts = assignment, unmoved_sections, 0
 
     def place(self, pending: Sequence[int], placed: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
@@ -62,14 +64,19 @@ class _Chain:
         if not pending:
             return True
         assignment = self._assignment
-        section, *others = sorted(pending, key=lambda one: assignment.free_rooms(one).bit_count())
-        for moved, count, room in self._options(section, placed, moves, displaced):
+        section, *other_sections = sorted(pending, key=lambda candidate: assignment.free_rooms(candidate).bit_count())
+        for moved_count, displaced_count, room in self._options(section, placed, moves, displaced):
             if self._attempts >= ATTEMPTS_MAX:
                 break
             self._attempts += 1
             savepoint = assignment.savepoint()
-            evicted = assignment.displace(section, room)
-            if self.place([*others, *evicted], placed | 1 << section, moves - moved, displaced - count):
+            evicted_sections = assignment.displace(section, room)
+            if self.place(
+                [*other_sections, *evicted_sections],
+                placed | 1 << section,
+                moves - moved_count,
+                displaced - displaced_count,
+            ):
                 return True
             assignment.rollback(savepoint)
         return False
@@ -77,11 +84,11 @@ class _Chain:
     def _options(self, section: int, placed: int, moves: int, displaced: int) -> list[tuple[int, int, int]]:
         """Return (allocations moved, sections displaced, room) for each room within the limits, cheapest first."""
         assignment = self._assignment
-        free = assignment.free_rooms(section)
-        options = [(0, 0, room) for room in positions_in(free)][:FREE_ROOMS_TRIED]
-        for room in positions_in(assignment.problem.candidates[section] & ~free if displaced else 0):
+        free_rooms = assignment.free_rooms(section)
+        options = [(0, 0, room) for room in positions_in(free_rooms)][:FREE_ROOMS_TRIED]
+        for room in positions_in(assignment.problem.candidates[section] & ~free_rooms if displaced else 0):
             blockers = assignment.blockers(section, room)
-            moved, count = (blockers & self._unmoved).bit_count(), blockers.bit_count()
-            if moved <= moves and count <= displaced and not blockers & placed:
-                options.append((moved, count, room))
+            moved_count, displaced_count = (blockers & self._unmoved).bit_count(), blockers.bit_count()
+            if moved_count <= moves and displaced_count <= displaced and not blockers & placed:
+                options.append((moved_count, displaced_count, room))
         return sorted(options)

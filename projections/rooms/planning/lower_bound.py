@@ -36,38 +36,40 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
     if not sections & assignment.unassigned:
         return []
     rooms = assignment.rooms
-    matched = {lowest(problem.parts[rooms[one]]): one for one in positions_in(sections) if rooms[one] != NO_ROOM}
-    found: list[HallSet] = []
+    matching = {
+        lowest(problem.parts[rooms[member]]): member for member in positions_in(sections) if rooms[member] != NO_ROOM
+    }
+    disjoint_sets: list[HallSet] = []
     for section in positions_in(sections & assignment.unassigned):
-        if (reached := _augment(assignment, matched, section)) is not None:
-            competitors, contested = reached
-            for other in [other for other in found if other.rooms & contested]:
-                found.remove(other)
-                competitors, contested = competitors | other.sections, contested | other.rooms
-            found.append(HallSet(slot, competitors, contested))
-    return found
+        if (search_result := _augment(assignment, matching, section)) is not None:
+            competitors, contested_rooms = search_result
+            for other in [other for other in disjoint_sets if other.rooms & contested_rooms]:
+                disjoint_sets.remove(other)
+                competitors, contested_rooms = competitors | other.sections, contested_rooms | other.rooms
+            disjoint_sets.append(HallSet(slot, competitors, contested_rooms))
+    return disjoint_sets
 
 
-def _augment(assignment: Assignment, matched: dict[int, int], section: int) -> tuple[int, int] | None:
+def _augment(assignment: Assignment, matching: dict[int, int], section: int) -> tuple[int, int] | None:
     """Add a section to a matching (room to section) along an alternating path.
 
     If there is no such path, return the sections and the rooms that the search reached.
     """
-    problem, reached = assignment.problem, 0
+    problem, reached_rooms = assignment.problem, 0
     previous: dict[int, int] = {}
     queue = [(section, NO_ROOM)]
-    for current, its_room in queue:
-        new = problem.single_rooms(problem.candidates[current]) & ~reached
-        reached |= new
-        for room in positions_in(new):
-            previous[room] = its_room
-            if room not in matched:
+    for current, current_room in queue:
+        new_rooms = problem.single_rooms(problem.candidates[current]) & ~reached_rooms
+        reached_rooms |= new_rooms
+        for room in positions_in(new_rooms):
+            previous[room] = current_room
+            if room not in matching:
                 while room != NO_ROOM:
-                    matched[room] = matched.get(previous[room], section)
+                    matching[room] = matching.get(previous[room], section)
                     room = previous[room]
                 return None
-            queue.append((matched[room], room))
-    return sum(1 << one for one, _ in queue), reached
+            queue.append((matching[room], room))
+    return sum(1 << member for member, _ in queue), reached_rooms
 
 
 def cannot_join(assignment: Assignment, section: int, kept: int) -> bool:
@@ -77,7 +79,9 @@ def cannot_join(assignment: Assignment, section: int, kept: int) -> bool:
 
 def excluded_by(assignment: Assignment, required: int) -> int:
     """Return the sections that provably have no room in any plan that serves the `required` sections."""
-    return sum(1 << one for one in positions_in(assignment.unassigned) if cannot_join(assignment, one, required))
+    return sum(
+        1 << section for section in positions_in(assignment.unassigned) if cannot_join(assignment, section, required)
+    )
 
 
 def fewest_unassigned(assignment: Assignment, required: int, excluded: int) -> int:
@@ -86,22 +90,22 @@ def fewest_unassigned(assignment: Assignment, required: int, excluded: int) -> i
     `excluded` is the result of `excluded_by`.
     """
     slots = range(len(assignment.problem.in_slot))
-    full = [found for slot in slots for found in hall_sets(assignment, slot, ~excluded)]
+    full_sets = [hall_set for slot in slots for hall_set in hall_sets(assignment, slot, ~excluded)]
     orders = (
-        sorted(full, key=lambda found: -found.shortage),
-        sorted(full, key=lambda found: (found.sections & ~required).bit_count() / found.shortage),
+        sorted(full_sets, key=lambda hall_set: -hall_set.shortage),
+        sorted(full_sets, key=lambda hall_set: (hall_set.sections & ~required).bit_count() / hall_set.shortage),
     )
     return excluded.bit_count() + max(_total_shortage(assignment, order, required) for order in orders)
 
 
-def _total_shortage(assignment: Assignment, full: Iterable[HallSet], required: int) -> int:
+def _total_shortage(assignment: Assignment, full_sets: Iterable[HallSet], required: int) -> int:
     """Add up shortages without counting any section twice.
 
     Sets may share required sections, because those are never the ones left out.
     """
-    total = counted = 0
-    for whole in full:
-        for found in hall_sets(assignment, whole.slot, whole.sections & ~counted):
-            total += found.shortage
-            counted |= found.sections & ~required
+    total = counted_sections = 0
+    for full_set in full_sets:
+        for hall_set in hall_sets(assignment, full_set.slot, full_set.sections & ~counted_sections):
+            total += hall_set.shortage
+            counted_sections |= hall_set.sections & ~required
     return total

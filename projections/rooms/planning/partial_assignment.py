@@ -38,10 +38,12 @@ class Assignment:
         problem, occupied = self.problem, 0
         for slot in problem.slots[section]:
             occupied |= self._occupied[slot]
-        free = problem.candidates[section] & ~occupied
-        if free & problem.joined:
-            free -= sum(1 << room for room in positions_in(free & problem.joined) if problem.parts[room] & occupied)
-        return free
+        free_rooms = problem.candidates[section] & ~occupied
+        if free_rooms & problem.joined:
+            free_rooms -= sum(
+                1 << room for room in positions_in(free_rooms & problem.joined) if problem.parts[room] & occupied
+            )
+        return free_rooms
 
     def blockers(self, section: int, room: int) -> int:
         """Return the sections that occupy the room during the section's meetings."""
@@ -58,11 +60,11 @@ class Assignment:
 
     def displace(self, section: int, room: int) -> Sequence[int]:
         """Give a section a room, and return the other sections that lose theirs as a result."""
-        evicted = [other for other in positions_in(self.blockers(section, room)) if other != section]
-        for other in evicted:
+        evicted_sections = [other for other in positions_in(self.blockers(section, room)) if other != section]
+        for other in evicted_sections:
             self.put(other, NO_ROOM)
         self.put(section, room)
-        return evicted
+        return evicted_sections
 
     def savepoint(self) -> int:
         """Return a value with which `rollback` restores the current rooms, until the next `commit`."""
@@ -86,13 +88,13 @@ class Assignment:
 
     def _set(self, section: int, room: int) -> None:
         problem, occupied, bit = self.problem, self._occupied, 1 << section
-        for changed in (self.rooms[section], room):
-            if changed == NO_ROOM:
+        for changed_room in (self.rooms[section], room):
+            if changed_room == NO_ROOM:
                 self.unassigned ^= bit if problem.candidates[section] else 0
                 continue
-            parts = problem.parts[changed]
+            parts = problem.parts[changed_room]
             for slot in problem.slots[section]:
                 occupied[slot] ^= parts
-            for other in problem.overlapping[changed]:
+            for other in problem.overlapping[changed_room]:
                 self.users[other] ^= bit
         self.rooms[section] = room

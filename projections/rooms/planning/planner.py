@@ -32,7 +32,7 @@ def plan_rooms(
     ignore_order: bool = False,
     move: bool = False,
     out_of_time: Callable[[], bool] = lambda: False,
-    progress: Progress = lambda _phase, _assigned: None,
+    progress: Progress = lambda _phase, _assigned_count: None,
 ) -> Plan:
     """Assign rooms to as many of the sections as possible.
 
@@ -44,11 +44,11 @@ def plan_rooms(
     - With `move`, existing allocations may change rooms so that more sections fit. None of them loses its room.
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
-    allocations, watch = allocations_of(state, term), _ProgressReporter(out_of_time, progress)
-    planner = _Planner(term, sections, allocations if move else (), ignore_order, watch)
+    allocations, reporter = allocations_of(state, term), _ProgressReporter(out_of_time, progress)
+    planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
-    problem, assigned = assignment.problem, _assigned(assignment)
-    improve(assignment, () if problem.homes else allocations, partial(watch.goes_on, Phase.IMPROVE, assigned))
+    problem, assigned = assignment.problem, _assigned_count(assignment)
+    improve(assignment, () if problem.homes else allocations, partial(reporter.goes_on, Phase.IMPROVE, assigned))
 
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
@@ -56,18 +56,18 @@ def plan_rooms(
         for (section, transaction_id, room), to in zip(allocations, ids[len(sections) :], strict=False)
         if to is not None and to != term.catalog.ids[room]
     ]
-    required = (0 if ignore_order else planner.served_in_order) | sum(1 << one for one in problem.homes)
-    fewest = fewest_unassigned(assignment, required, excluded_by(assignment, required))
+    required = (0 if ignore_order else planner.served_in_order) | sum(1 << section for section in problem.homes)
+    unassigned_bound = fewest_unassigned(assignment, required, excluded_by(assignment, required))
     slots = full_slots(assignment, term.catalog)
     return Plan(
         rooms=ids[: len(sections)],
         moves=moves,
-        upper_bound=assigned + assignment.unassigned.bit_count() - fewest,
+        upper_bound=assigned + assignment.unassigned.bit_count() - unassigned_bound,
         assigned_in_order=planner.served_in_order.bit_count(),
         assigned_ignoring_order=assigned_ignoring_order,
         full_slots=slots,
-        unassigned=_unassigned(term, allocations, assignment, slots),
-        timed_out=watch.timed_out,
+        unassigned=_explain_unassigned(term, allocations, assignment, slots),
+        timed_out=reporter.timed_out,
     )
 
 
@@ -76,12 +76,12 @@ class _ProgressReporter:
 
     def __init__(self, out_of_time: Callable[[], bool], progress: Progress) -> None:
         self._out_of_time, self._progress = out_of_time, progress
-        self._assigned, self.timed_out = 0, False
+        self._assigned_count, self.timed_out = 0, False
 
     def report(self, phase: Phase, assigned: int) -> None:
         """Report the most sections that have had a room so far."""
-        self._assigned = max(self._assigned, assigned)
-        self._progress(phase, self._assigned)
+        self._assigned_count = max(self._assigned_count, assigned)
+        self._progress(phase, self._assigned_count)
 
     def goes_on(self, phase: Phase, assigned: int) -> bool:
         """Report progress, and return whether there is time left."""
@@ -95,16 +95,16 @@ class _Planner:
 
     def __init__(
         self, term: Term, sections: Sequence[Section], movable: Sequence[MovableAllocation], ignore_order: bool,
-        watch: _ProgressReporter,
+        reporter: _ProgressReporter,
     ) -> None:  # fmt: skip
         self._term, self._sections, self._movable = term, sections, movable
-        self._ignore_order, self._watch = ignore_order, watch
+        self._ignore_order, self._reporter = ignore_order, reporter
         self._problem = PlanningProblem(TermRooms(term), sections, ())
-        self._in_order = self._decided_in_order()
-        self.served_in_order = sum(1 << section for section in self._in_order)
+        self._rooms_in_order = self._decided_in_order()
+        self.served_in_order = sum(1 << section for section in self._rooms_in_order)
         self._earliest_first = range(len(sections))
         self._largest_first = sorted(
-            self._earliest_first, key=lambda one: (-sections[one].fit.seats, -self._problem.duration[one])
+            self._earliest_first, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
         )
 
     def search(self) -> tuple[Assignment, int]:
@@ -114,40 +114,40 @@ class _Planner:
         starts with its own, in case the time runs out.
         """
         unordered = greedy(self._problem)
-        fewest = fewest_unassigned(unordered, 0, 0)
-        ordered = self._search_in_order() if fewest and not self._ignore_order else None
-        search = Search(unordered, 0, self._goes_on(Phase.SEARCH, ignores_order=True))
-        search.maximize(fewest)
+        unassigned_bound = fewest_unassigned(unordered, 0, 0)
+        ordered = self._search_in_order() if unassigned_bound and not self._ignore_order else None
+        search = Search(unordered, 0, self._progress_callback(Phase.SEARCH, ignores_order=True))
+        search.maximize(unassigned_bound)
         search.prioritize(self._largest_first)
-        if self._ignore_order and unordered.unassigned.bit_count() == fewest and not self._movable:
-            return unordered, _assigned(unordered)
+        if self._ignore_order and unordered.unassigned.bit_count() == unassigned_bound and not self._movable:
+            return unordered, _assigned_count(unordered)
         if ordered is None:
             ordered = self._search_in_order() if unordered.unassigned else unordered
-        if _assigned(unordered) > _assigned(ordered) and not unordered.unassigned & self.served_in_order:
+        if _assigned_count(unordered) > _assigned_count(ordered) and not unordered.unassigned & self.served_in_order:
             ordered = Assignment(self._problem, enumerate(unordered.rooms))
             self._ordered_search(ordered).prioritize(self._earliest_first)
         ordered = self._with_moves(ordered, ignores_order=False)
-        best = max(self._with_moves(unordered, ignores_order=True), ordered, key=_assigned)
-        return best if self._ignore_order else ordered, _assigned(best)
+        best = max(self._with_moves(unordered, ignores_order=True), ordered, key=_assigned_count)
+        return best if self._ignore_order else ordered, _assigned_count(best)
 
-    def _goes_on(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
+    def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""
-        is_own = ignores_order == self._ignore_order
-        return lambda assigned: self._watch.goes_on(phase, assigned if is_own else 0)
+        is_selected_mode = ignores_order == self._ignore_order
+        return lambda assigned: self._reporter.goes_on(phase, assigned if is_selected_mode else 0)
 
     def _decided_in_order(self) -> Mapping[int, int]:
         """Return the room of each section that gets one without a plan. The time limit does not cut this short."""
-        rooms, decided = TermRooms(self._term), {}
+        rooms, rooms_by_section = TermRooms(self._term), {}
         for index, section in enumerate(self._sections):
             if (position := rooms.best_fit(section)) is not None:
                 rooms.take(section, position)
-                decided[index] = self._problem.numbers[position]
-                self._watch.report(Phase.SEARCH, len(decided))
-        return decided
+                rooms_by_section[index] = self._problem.numbers[position]
+                self._reporter.report(Phase.SEARCH, len(rooms_by_section))
+        return rooms_by_section
 
     def _search_in_order(self) -> Assignment:
         """Add as many sections as possible to those that list order serves, preferring earlier ones."""
-        assignment = Assignment(self._problem, self._in_order.items())
+        assignment = Assignment(self._problem, self._rooms_in_order.items())
         excluded = excluded_by(assignment, self.served_in_order)
         search = self._ordered_search(assignment)
         search.maximize(fewest_unassigned(assignment, self.served_in_order, excluded), excluded)
@@ -155,29 +155,29 @@ class _Planner:
         return assignment
 
     def _ordered_search(self, assignment: Assignment) -> Search:
-        return Search(assignment, self.served_in_order, self._goes_on(Phase.SEARCH, ignores_order=False))
+        return Search(assignment, self.served_in_order, self._progress_callback(Phase.SEARCH, ignores_order=False))
 
     def _with_moves(self, assignment: Assignment, *, ignores_order: bool) -> Assignment:
         """Add further sections by moving existing allocations, if that is allowed and needed."""
         if not self._movable or NO_ROOM not in assignment.rooms:
             return assignment
         problem = self._problem_with_moves
-        extended = Assignment(problem, (*enumerate(assignment.rooms), *problem.homes.items()))
+        extended_assignment = Assignment(problem, (*enumerate(assignment.rooms), *problem.homes.items()))
         order = self._largest_first if ignores_order else self._earliest_first
-        add_by_moving(extended, order, self._goes_on(Phase.MOVE, ignores_order=ignores_order))
-        return extended
+        add_by_moving(extended_assignment, order, self._progress_callback(Phase.MOVE, ignores_order=ignores_order))
+        return extended_assignment
 
     @cached_property
     def _problem_with_moves(self) -> PlanningProblem:
         return PlanningProblem(TermRooms(self._term, self._movable), self._sections, self._movable)
 
 
-def _assigned(assignment: Assignment) -> int:
+def _assigned_count(assignment: Assignment) -> int:
     """Count the new sections that have a room."""
     return len(assignment.rooms) - assignment.rooms.count(NO_ROOM) - len(assignment.problem.homes)
 
 
-def _unassigned(
+def _explain_unassigned(
     term: Term, allocations: Sequence[MovableAllocation], assignment: Assignment, slots: Sequence[FullSlot]
 ) -> Mapping[int, Unassigned]:
     """Return the cause and other possible times for each section without a room."""
@@ -188,25 +188,29 @@ def _unassigned(
     for section, room in zip(problem.sections, assignment.rooms, strict=True):
         if room != NO_ROOM:
             rooms.take(section, problem.positions[room])
-    teaching = TeachingHours(one.fit.hours for one in (*problem.sections, *(old.section for old in allocations)))
-    competing = {index for slot in slots for index in slot.sections}
+    teaching_hours = TeachingHours(
+        section.fit.hours for section in (*problem.sections, *(allocation.section for allocation in allocations))
+    )
+    competing_sections = {index for slot in slots for index in slot.sections}
 
-    def free_room(section: Section, fit: Requirements) -> str | None:
-        if len(requested_times(term.calendar, fit.times).spans) < len(Times.of(fit.times).spans):
+    def free_room(section: Section, requirements: Requirements) -> str | None:
+        if len(requested_times(term.calendar, requirements.times).spans) < len(Times.of(requirements.times).spans):
             return None  # a meeting would never take place
-        moved = section._replace(fit=fit)
-        position = rooms.best_fit(moved) if rooms.available(moved) else None
+        shifted_section = section._replace(fit=requirements)
+        position = rooms.best_fit(shifted_section) if rooms.available(shifted_section) else None
         return None if position is None else term.catalog.ids[position]
 
-    other_times = cache(lambda section: teaching.other_times(section.fit, partial(free_room, section)))
-    found = {}
+    other_times = cache(lambda section: teaching_hours.other_times(section.fit, partial(free_room, section)))
+    unassigned = {}
     for index, section in enumerate(problem.sections):
         if assignment.rooms[index] != NO_ROOM:
             continue
         if not rooms.suitable(section):
-            found[index] = Unassigned(Cause.NO_SUITABLE_ROOM, ())
+            unassigned[index] = Unassigned(Cause.NO_SUITABLE_ROOM, ())
             continue
-        cause = Cause.FULL_SLOT if index in competing else Cause.NO_SINGLE_ROOM
-        anonymous = section._replace(program_id=0, fit=section.fit._replace(group=""))
-        found[index] = Unassigned(cause if problem.candidates[index] else Cause.ROOMS_TAKEN, other_times(anonymous))
-    return found
+        cause = Cause.FULL_SLOT if index in competing_sections else Cause.NO_SINGLE_ROOM
+        anonymous_section = section._replace(program_id=0, fit=section.fit._replace(group=""))
+        unassigned[index] = Unassigned(
+            cause if problem.candidates[index] else Cause.ROOMS_TAKEN, other_times(anonymous_section)
+        )
+    return unassigned

@@ -84,13 +84,13 @@ class PreviewRow(NamedTuple):
     @property
     def replaced(self) -> Sequence[SupersededAllocation]:
         """The allocations to release once the row has its rooms, if changed rows replace theirs."""
-        return [old for old in self.former if old.transaction_id != self.wish.transaction_id]
+        return [allocation for allocation in self.former if allocation.transaction_id != self.wish.transaction_id]
 
     @property
     def has_room(self) -> bool:
         """Whether the request has a room once the import is sent."""
         if self.is_refused:
-            return any(old.rooms for old in self.former)
+            return any(allocation.rooms for allocation in self.former)
         return self.result.status == ACCEPTED and self.result.now != () and not self.is_released
 
 
@@ -177,8 +177,12 @@ class ListPreview(NamedTuple):
     @property
     def unassigned(self) -> Mapping[int, Unassigned]:
         """The plan's explanation for each section that it leaves without a room, by row index."""
-        found = self.plan.unassigned.items() if self.plan else ()
-        return {self.sections[index]: why for index, why in found if not self.rows[self.sections[index]].has_room}
+        by_section = self.plan.unassigned.items() if self.plan else ()
+        return {
+            self.sections[index]: explanation
+            for index, explanation in by_section
+            if not self.rows[self.sections[index]].has_room
+        }
 
 
 class ImportPreview:
@@ -221,18 +225,24 @@ class ImportPreview:
         """
         planner = partial(plan_rooms, ignore_order=options.ignore_order, out_of_time=out_of_time, progress=progress)
         if earlier is not None and earlier.planned_rooms and not options.in_order:
-            kept = self._copy()._run(wishes, term, options, planner, earlier.planned_rooms)
-            if all(row.has_room for before, row in zip(earlier.rows, kept.rows, strict=True) if before.planned):
-                return kept
+            resumed = self._copy()._run(wishes, term, options, planner, earlier.planned_rooms)
+            if all(
+                row.has_room for earlier_row, row in zip(earlier.rows, resumed.rows, strict=True) if earlier_row.planned
+            ):
+                return resumed
             replanned = self.run(wishes, term, options, out_of_time, progress)
-            return replanned if replanned.assigned > kept.assigned else kept
+            return replanned if replanned.assigned > resumed.assigned else resumed
         if options.in_order or options.ignore_order or len(set(map(_is_section, wishes))) < 2:
             return self._run(wishes, term, options, planner)
         # Requests for several rooms are sent before the plan, so they could take the room of an earlier row.
         in_order = self._copy()._run(wishes, term, options._replace(in_order=True), planner)
-        planned = self._run(wishes, term, options, planner)
-        if all(row.has_room for row, served in zip(planned.rows, in_order.rows, strict=True) if served.has_room):
-            return planned
+        planned_preview = self._run(wishes, term, options, planner)
+        if all(
+            row.has_room
+            for row, ordered_row in zip(planned_preview.rows, in_order.rows, strict=True)
+            if ordered_row.has_room
+        ):
+            return planned_preview
         return in_order._replace(options=options, is_plan_dropped=True)
 
     def _copy(self) -> ImportPreview:
@@ -242,95 +252,144 @@ class ImportPreview:
 
     def _run(
         self,
-        wishes: Sequence[ImportedRequest],
+        requests: Sequence[ImportedRequest],
         term: str,
         options: ImportOptions,
         planner: _Planner,
         planned_before: Mapping[str, str] | None = None,
     ) -> ListPreview:
         """Decide the requests in the order in which they will be sent."""
-        rows = self._prepare(wishes, term, options)
+        rows = self._prepare_rows(requests, term, options)
         if planned_before:
             rows = [row._replace(planned=planned_before.get(row.wish.transaction_id)) for row in rows]
-        room_counts, allocated = self._rooms_allocated(term)
+        rooms_by_program, rooms_by_transaction = self._rooms_allocated(term)
         preview = ListPreview(rows, options, (), calendar=self._term(term).calendar)
         if preview.changed:
             preview = preview._replace(amendments=self._amend(rows, term, options.by_faculty))
             preview = preview._replace(replacements=self._replace_allocations(rows, term))
-        changed = {index for index, row in enumerate(rows) if row.former and options.replaces is not False}
-        sent = [index for index, row in enumerate(rows) if not row.is_refused]
-        new = [index for index in sent if not rows[index].is_known and index not in changed]
-        sections = [] if options.in_order else [
-            index for index in new
-            if _is_section(wish := rows[index].wish) and requested_times(preview.calendar, (wish.fit or ANY).times)
-        ]  # fmt: skip
-
-        def decide(indexes: Iterable[int]) -> None:
-            for index in indexes:
-                rows[index] = rows[index]._replace(result=self._reserve(rows[index].request, rows[index].planned, term))
-
-        if not sections:
-            preview = preview._replace(first=sent)
-            decide(preview.first)
-        else:
-            first = sorted(set(new) - set(sections))
-            decide(first)
-            kept = [index for index in sections if self._is_planned_room_free(rows[index], term)]
-            decide(kept)
-            sections = sorted(set(sections) - set(kept))
-            preview = self._plan(preview._replace(first=[*first, *kept], sections=sections), term, planner)
-            assert preview.plan is not None
-            for index, room in zip(sections, preview.plan.rooms, strict=True):
-                rows[index] = rows[index]._replace(planned=room)
-            known = sorted(set(sent) - set(new))
-            preview = preview._replace(
-                planned=[*(index for index in sections if rows[index].planned), *known],
-                last=[index for index in sections if not rows[index].planned],
-            )
-            decide(preview.first if preview.moves else ())  # repeated, to show the rooms that they have after the moves
-            decide((*preview.planned, *preview.last))
-        for index, (wish, result, is_known, *_) in enumerate(rows):
-            program = wish.faculty_id, self._program_id(wish.faculty_id, wish.program)
-            own = allocated.get((wish.faculty_id, request_id_of(wish.transaction_id)), 0)
-            rows[index] = rows[index]._replace(had=room_counts[program] - own)
-            if rows[index].is_amended:
-                rows[index] = rows[index]._replace(too_small=self._too_small(wish, term))
-            elif result.status == ACCEPTED and not is_known:
-                room_counts[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
+        preview = self._decide_rows(preview, rows, term, planner)
+        self._add_room_details(rows, term, rooms_by_program, rooms_by_transaction)
         return preview
 
-    def _prepare(self, wishes: Sequence[ImportedRequest], term: str, options: ImportOptions) -> list[PreviewRow]:
+    def _decide_rows(self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner) -> ListPreview:
+        """Set the result of each row that will be sent, with a plan if there are new sections to plan."""
+        options = preview.options
+        changed_indexes = {index for index, row in enumerate(rows) if row.former and options.replaces is not False}
+        sent_indexes = [index for index, row in enumerate(rows) if not row.is_refused]
+        new_indexes = [index for index in sent_indexes if not rows[index].is_known and index not in changed_indexes]
+        section_indexes = []
+        for index in () if options.in_order else new_indexes:
+            request = rows[index].wish
+            if _is_section(request) and requested_times(preview.calendar, (request.fit or ANY).times):
+                section_indexes.append(index)
+        if not section_indexes:
+            self._reserve_rows(rows, sent_indexes, term)
+            return preview._replace(first=sent_indexes)
+        preview = preview._replace(
+            first=sorted(set(new_indexes) - set(section_indexes)),
+            sections=section_indexes,
+            planned=sorted(set(sent_indexes) - set(new_indexes)),
+        )
+        return self._decide_with_plan(preview, rows, term, planner)
+
+    def _decide_with_plan(
+        self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner
+    ) -> ListPreview:
+        """Decide the preview's `first` rows, then plan and decide its `sections`, along with its `planned` rows."""
+        self._reserve_rows(rows, preview.first, term)
+        # A section of an interrupted import keeps its planned room while that room is free.
+        resumed_indexes = [index for index in preview.sections if self._is_planned_room_free(rows[index], term)]
+        self._reserve_rows(rows, resumed_indexes, term)
+        section_indexes = sorted(set(preview.sections) - set(resumed_indexes))
+        preview = preview._replace(first=[*preview.first, *resumed_indexes], sections=section_indexes)
+        preview = self._plan(preview, term, planner)
+        assert preview.plan is not None
+        for index, room in zip(section_indexes, preview.plan.rooms, strict=True):
+            rows[index] = rows[index]._replace(planned=room)
+        preview = preview._replace(
+            planned=[*(index for index in section_indexes if rows[index].planned), *preview.planned],
+            last=[index for index in section_indexes if not rows[index].planned],
+        )
+        if preview.moves:  # repeat these requests, to show the rooms that they have after the moves
+            self._reserve_rows(rows, preview.first, term)
+        self._reserve_rows(rows, (*preview.planned, *preview.last), term)
+        return preview
+
+    def _reserve_rows(self, rows: list[PreviewRow], indexes: Iterable[int], term: str) -> None:
+        for index in indexes:
+            row = rows[index]
+            rows[index] = row._replace(result=self._reserve(row.request, row.planned, term))
+
+    def _add_room_details(
+        self,
+        rows: list[PreviewRow],
+        term: str,
+        rooms_by_program: Counter[tuple[int, int]],
+        rooms_by_transaction: Mapping[TransactionKey, int],
+    ) -> None:
+        """Set `had` and `too_small` in each row, given the numbers of rooms that were allocated before the import."""
+        for index, (request, result, is_known, *_) in enumerate(rows):
+            program = request.faculty_id, self._program_id(request.faculty_id, request.program)
+            own_room_count = rooms_by_transaction.get((request.faculty_id, request_id_of(request.transaction_id)), 0)
+            rows[index] = rows[index]._replace(had=rooms_by_program[program] - own_room_count)
+            if rows[index].is_amended:
+                rows[index] = rows[index]._replace(too_small=self._rooms_too_small(request, term))
+            elif result.status == ACCEPTED and not is_known:
+                rooms_by_program[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
+
+    def _prepare_rows(self, requests: Sequence[ImportedRequest], term: str, options: ImportOptions) -> list[PreviewRow]:
         """Return a row without a result for each request, with the existing requests of its section."""
-        wishes, opened = [self._latest(wish) for wish in wishes], self._term(term)
+        requests, open_term = [self._with_latest_id(request) for request in requests], self._term(term)
         state = self._machine.inventory
-        matches = match_rows(wishes, state, opened, again=options.again, replaces=bool(options.replaces))
-        taken = {match.unchanged.original.key for match in matches.values() if match.unchanged}
+        matches = match_rows(requests, state, open_term, again=options.again, replaces=bool(options.replaces))
+        used_keys = {match.unchanged.original.key for match in matches.values() if match.unchanged}
         rows = []
-        for index, wish in enumerate(wishes):
-            alike = self._names[wish.faculty_id].alike(wish.program)
-            self._program_id(wish.faculty_id, wish.program)
+        for index, request in enumerate(requests):
+            similar_names = self._names[request.faculty_id].alike(request.program)
+            self._program_id(request.faculty_id, request.program)
             match = matches.get(index, RowMatch())
-            former = tuple(old.superseded(opened.catalog) for old in match.former)
-            row = PreviewRow(wish, Result("", ""), False, 0, alike, former=former)
-            own = match.unchanged or (match.amendable if options.replaces is not False else None)
-            if own is not None and (own is match.unchanged or own.original.key not in taken):
-                taken.add(own.original.key)
-                rows.append(self._served_by(row, own, opened, is_amended=own is not match.unchanged))
+            former = tuple(allocation.superseded(open_term.catalog) for allocation in match.former)
+            row = PreviewRow(request, Result("", ""), False, 0, similar_names, former=former)
+            existing_request = match.unchanged or (match.amendable if options.replaces is not False else None)
+            if existing_request is not None and (
+                existing_request is match.unchanged or existing_request.original.key not in used_keys
+            ):
+                used_keys.add(existing_request.original.key)
+                rows.append(
+                    self._served_by(
+                        row, existing_request, open_term, is_amended=existing_request is not match.unchanged
+                    )
+                )
             else:
-                is_new = bool(former) or wish.key in taken
-                rows.append(self._as_request(row, opened, again=options.again, is_new=is_new))
+                is_new = bool(former) or request.key in used_keys
+                rows.append(self._as_request(row, open_term, again=options.again, is_new=is_new))
         return rows
 
-    def _served_by(self, row: PreviewRow, own: ExistingRequest, term: Term, *, is_amended: bool) -> PreviewRow:
+    def _served_by(
+        self, row: PreviewRow, existing_request: ExistingRequest, term: Term, *, is_amended: bool
+    ) -> PreviewRow:
         """Return a row that an existing request serves."""
-        fit, kept, labelled = row.wish.fit or ANY, own.outcome.fit, index_of(term.catalog).labelled
-        rooms = sum(1 << room for room in own.outcome.positions)
-        preferred = (labelled.get(spelling(label), rooms) for label in fit.wishes if label not in kept.wishes)
+        requirements, existing_requirements, labelled = (
+            row.wish.fit or ANY,
+            existing_request.outcome.fit,
+            index_of(term.catalog).labelled,
+        )
+        rooms = sum(1 << room for room in existing_request.outcome.positions)
+        preferred = (
+            labelled.get(spelling(label), rooms)
+            for label in requirements.wishes
+            if label not in existing_requirements.wishes
+        )
         return row._replace(
-            wish=row.wish._replace(transaction_id=own.original.transaction_id, faculty_id=own.original.faculty_id),
-            original=own.original._replace(line=row.wish.line), is_known=not is_amended, is_amended=is_amended,
-            has_other_features=set(fit.needs) != set(kept.needs) or any(rooms & ~others for others in preferred),
-        )  # fmt: skip
+            wish=row.wish._replace(
+                transaction_id=existing_request.original.transaction_id, faculty_id=existing_request.original.faculty_id
+            ),
+            original=existing_request.original._replace(line=row.wish.line),
+            is_known=not is_amended,
+            is_amended=is_amended,
+            has_other_features=set(requirements.needs) != set(existing_requirements.needs)
+            or any(rooms & ~labelled_rooms for labelled_rooms in preferred),
+        )
 
     def _as_request(self, row: PreviewRow, term: Term, *, again: bool, is_new: bool) -> PreviewRow:
         """Return a row that is a request of its own. With `is_new`, it gets a transaction id that is still unused.
@@ -338,39 +397,43 @@ class ImportPreview:
         Preferred labels that no room has are dropped from a request with meeting times, and one that was sent before
         keeps its requirements.
         """
-        wish = row.wish
-        while (outcome := self._outcome(wish)) is not None and (is_new or (again and outcome.ending != CONFIRMED)):
-            wish = wish._replace(transaction_id=_next_id(wish))
-        key, missing = (wish.faculty_id, request_id_of(wish.transaction_id)), list[str]()
-        if wish.fit is not None and wish.fit.hours and outcome is not None:
-            wish = wish._replace(fit=self._machine.inventory.requested(key, outcome))
-        elif wish.fit is not None and wish.fit.hours:
+        request = row.wish
+        while (outcome := self._outcome(request)) is not None and (is_new or (again and outcome.ending != CONFIRMED)):
+            request = request._replace(transaction_id=_next_id(request))
+        key, missing_labels = (request.faculty_id, request_id_of(request.transaction_id)), list[str]()
+        if request.fit is not None and request.fit.hours and outcome is not None:
+            request = request._replace(fit=self._machine.inventory.requested(key, outcome))
+        elif request.fit is not None and request.fit.hours:
             labelled = index_of(term.catalog).labelled
-            missing = [label for label in wish.fit.wishes if spelling(label) not in labelled]
-            wishes = [label for label in wish.fit.wishes if label not in missing]
-            wish = wish._replace(fit=wish.fit._replace(wishes=tuple(wishes[:LABELS_ASKED_MAX])))
+            missing_labels = [label for label in request.fit.wishes if spelling(label) not in labelled]
+            preferences = [label for label in request.fit.wishes if label not in missing_labels]
+            request = request._replace(fit=request.fit._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX])))
         is_known = (outcome or self._machine.inventory.holds.find(*key)) is not None
         is_released = bool(outcome and outcome.released_seq)
-        return row._replace(wish=wish, is_known=is_known, gone=missing, is_released=is_released)
+        return row._replace(wish=request, is_known=is_known, gone=missing_labels, is_released=is_released)
 
     def _amend(self, rows: list[PreviewRow], term: str, by_faculty: bool) -> Sequence[Sequence[Amendment]]:
         """Apply the rows' amendments and return them in batches. Mark the rows whose amendments are refused."""
         groups = defaultdict[int | None, dict[int, RowAmendment]](dict)
         for index, row in enumerate(rows):
             if row.is_amended and (outcome := self._outcome(row.wish)) is not None:
-                fit = row.wish.fit or ANY
-                times = (None, None) if fit.times == outcome.hours else (fit.hours, fit.weeks)
-                amendment = Amendment(row.wish.faculty_id, row.wish.transaction_id, fit.seats, *times)
-                amended = outcome.fit._replace(seats=fit.seats, hours=fit.hours, weeks=fit.weeks)
+                requirements = row.wish.fit or ANY
+                times = (
+                    (None, None) if requirements.times == outcome.hours else (requirements.hours, requirements.weeks)
+                )
+                amendment = Amendment(row.wish.faculty_id, row.wish.transaction_id, requirements.seats, *times)
+                amended = outcome.fit._replace(
+                    seats=requirements.seats, hours=requirements.hours, weeks=requirements.weeks
+                )
                 group = groups[row.wish.faculty_id if by_faculty else None]
                 group[index] = RowAmendment(amendment, row.request.program, amended)
         batches: list[Sequence[Amendment]] = []
         for group in groups.values():
-            done = amend_in_batches(list(group.values()), lambda batch: self._correct(term, amendments=tuple(batch)))
-            batches += done.batches
+            result = amend_in_batches(list(group.values()), lambda batch: self._correct(term, amendments=tuple(batch)))
+            batches += result.batches
             for index, (amendment, *_) in group.items():
-                if amendment in done.refused:
-                    rows[index] = _refused(rows[index], done.refused[amendment])
+                if amendment in result.refused:
+                    rows[index] = _mark_refused(rows[index], result.refused[amendment])
         return batches
 
     def _replace_allocations(
@@ -381,32 +444,36 @@ class ImportPreview:
         An allocation is released only after all rows that replace it have their rooms. That may free a room for an
         earlier row, so the remaining rows are tried until none succeeds.
         """
-        waiting = {index: row for index, row in enumerate(rows) if row.replaced}
-        needed = Counter(old for row in rows for old in row.former)
+        pending_rows = {index: row for index, row in enumerate(rows) if row.replaced}
+        remaining_uses = Counter(allocation for row in rows for allocation in row.former)
         steps, refusals, is_progress = list[tuple[int, Sequence[SupersededAllocation]]](), {}, True
         while is_progress:
             is_progress = False
-            for index, row in list(waiting.items()):
+            for index, row in list(pending_rows.items()):
                 answer = row.result if row.is_refused else self._decide_request(row.request, None, term).answer
                 if isinstance(answer, Result) and answer.status != ACCEPTED:
                     refusals[index] = answer
                     continue
                 self._reserve(row.request, None, term)
-                needed.subtract(old for old in row.replaced)
-                steps.append((index, released := [old for old in row.replaced if not needed[old]]))
-                for old in released:
-                    release = Release(old.transaction_id, old.faculty_id, faculty_actor(old.faculty_id), "")
+                remaining_uses.subtract(allocation for allocation in row.replaced)
+                steps.append(
+                    (index, released := [allocation for allocation in row.replaced if not remaining_uses[allocation]])
+                )
+                for allocation in released:
+                    release = Release(
+                        allocation.transaction_id, allocation.faculty_id, faculty_actor(allocation.faculty_id), ""
+                    )
                     self._evolve(self._machine.decide(release, self._now_us))
-                del waiting[index]
+                del pending_rows[index]
                 is_progress = True
-        for index, row in waiting.items():
-            rows[index] = _refused(row, refusals[index])
+        for index, row in pending_rows.items():
+            rows[index] = _mark_refused(row, refusals[index])
         return steps
 
-    def _too_small(self, wish: ImportedRequest, term: str) -> Sequence[str]:
-        outcome, catalog = self._outcome(wish), self._term(term).catalog
+    def _rooms_too_small(self, request: ImportedRequest, term: str) -> Sequence[str]:
+        outcome, catalog = self._outcome(request), self._term(term).catalog
         rooms = [catalog.rooms[room] for room in outcome.positions] if outcome else []
-        return [room.id for room in rooms if 0 < room.seats < (wish.fit or ANY).seats]
+        return [room.id for room in rooms if 0 < room.seats < (request.fit or ANY).seats]
 
     def _correct(
         self, term: str, changes: tuple[Change, ...] = (), amendments: tuple[Amendment, ...] = ()
@@ -428,12 +495,17 @@ class ImportPreview:
 
     def _plan(self, preview: ListPreview, term: str, planner: _Planner) -> ListPreview:
         """Add a plan for the preview's sections, and apply its moves. If they are refused, plan without moves."""
-        state, opened = self._machine.inventory, self._term(term)
+        state, open_term = self._machine.inventory, self._term(term)
         sections = [
-            Section(wish.faculty_id, self._program_id(wish.faculty_id, wish.program), wish.fit or ANY, bool(wish.labs))
-            for wish in (preview.rows[index].wish for index in preview.sections)
+            Section(
+                request.faculty_id,
+                self._program_id(request.faculty_id, request.program),
+                request.fit or ANY,
+                bool(request.labs),
+            )
+            for request in (preview.rows[index].wish for index in preview.sections)
         ]
-        plan = planner(state, opened, sections, move=preview.options.move)
+        plan = planner(state, open_term, sections, move=preview.options.move)
         moves = [
             PreviewMove(Change(*move[:4]), state.programs[move.faculty_id, move.program_id], move.fit)
             for move in plan.moves
@@ -441,18 +513,21 @@ class ImportPreview:
         if moves:
             changes = tuple(move.change for move in moves)
             if (refusal := self._correct(term, changes=changes)) is not None:
-                plan, moves = planner(state, opened, sections, move=False), []
+                plan, moves = planner(state, open_term, sections, move=False), []
                 preview = preview._replace(moves_refused=refusal.reason)
-        may_move = any(allocation.hours for allocation in state.allocations(opened))
+        may_move = any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)
 
     def _is_planned_room_free(self, row: PreviewRow, term: str) -> bool:
-        wish = row.wish
-        if row.planned is None or wish.fit is None:
+        request = row.wish
+        if row.planned is None or request.fit is None:
             return False
-        opened = self._term(term)
-        free = opened.free_at(wish.fit.times) & opened.catalog.open_to(wish.faculty_id)
-        return planned_room(opened.catalog, free, wish.classrooms, wish.labs, wish.fit, row.planned) is not None
+        open_term = self._term(term)
+        free = open_term.free_at(request.fit.times) & open_term.catalog.open_to(request.faculty_id)
+        return (
+            planned_room(open_term.catalog, free, request.classrooms, request.labs, request.fit, row.planned)
+            is not None
+        )
 
     def _term(self, name: str) -> Term:
         """Return an open term, or an empty one with the rooms and dates that its first request would give it."""
@@ -462,34 +537,43 @@ class ImportPreview:
                 term.set_calendar(calendar, ())
         return term
 
-    def _outcome(self, wish: ImportedRequest) -> TransactionOutcome | None:
-        return self._machine.inventory.finished(wish.faculty_id, request_id_of(wish.transaction_id))
+    def _outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
+        return self._machine.inventory.finished(request.faculty_id, request_id_of(request.transaction_id))
 
-    def _latest(self, wish: ImportedRequest) -> ImportedRequest:
+    def _with_latest_id(self, request: ImportedRequest) -> ImportedRequest:
         """Return an imported request with the transaction id under which it was last sent.
 
         A request with meeting times gets a new id each time it is resent after its rooms were released.
         """
-        while wish.fit is not None and wish.fit.hours:
-            successor = wish._replace(transaction_id=_next_id(wish))
+        while request.fit is not None and request.fit.hours:
+            successor = request._replace(transaction_id=_next_id(request))
             if self._outcome(successor) is None:
                 break
-            wish = successor
-        return wish
+            request = successor
+        return request
 
-    def _decide_request(self, wish: ImportedRequest, planned: str | None, term: str) -> Decision:
+    def _decide_request(self, request: ImportedRequest, planned: str | None, term: str) -> Decision:
         reserve = Reserve(
-            wish.transaction_id, wish.faculty_id, self._faculties[wish.faculty_id],
-            self._program_id(wish.faculty_id, wish.program), wish.program, term, wish.classrooms, wish.labs,
-            fit=wish.fit, planned=planned,
-        )  # fmt: skip
+            transaction_id=request.transaction_id,
+            faculty_id=request.faculty_id,
+            faculty=self._faculties[request.faculty_id],
+            program_id=self._program_id(request.faculty_id, request.program),
+            program=request.program,
+            term=term,
+            classrooms=request.classrooms,
+            labs=request.labs,
+            fit=request.fit,
+            planned=planned,
+        )
         return self._machine.decide(reserve, self._now_us)
 
-    def _reserve(self, wish: ImportedRequest, planned: str | None, term: str) -> Result:
-        decision = self._decide_request(wish, planned, term)
+    def _reserve(self, request: ImportedRequest, planned: str | None, term: str) -> Result:
+        decision = self._decide_request(request, planned, term)
         self._evolve(decision)
         if isinstance(decision.answer, Proposal):
-            decision = self._machine.decide(Answer(wish.transaction_id, wish.faculty_id, accept=True), self._now_us)
+            decision = self._machine.decide(
+                Answer(request.transaction_id, request.faculty_id, accept=True), self._now_us
+            )
             self._evolve(decision)
         assert isinstance(decision.answer, Result), "accepting a proposal must produce a result"
         return decision.answer
@@ -515,7 +599,7 @@ class ImportPreview:
         return number
 
 
-def _refused(row: PreviewRow, refusal: Result) -> PreviewRow:
+def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:
     """Return a row whose change is refused. A lack of rooms is reported as a denial, as for a new request."""
     if refusal.code == NOT_FREE:
         refusal = refusal._replace(status=DENIED, code=NOT_ENOUGH_ROOMS)
@@ -523,14 +607,14 @@ def _refused(row: PreviewRow, refusal: Result) -> PreviewRow:
     return row._replace(result=result, is_amended=False, is_refused=True)
 
 
-def _is_section(wish: ImportedRequest) -> bool:
+def _is_section(request: ImportedRequest) -> bool:
     """Return whether a request can be planned: it has meeting times and asks for one room."""
-    return wish.classrooms + wish.labs == 1 and bool((wish.fit or ANY).hours)
+    return request.classrooms + request.labs == 1 and bool((request.fit or ANY).hours)
 
 
-def _next_id(wish: ImportedRequest) -> str:
+def _next_id(request: ImportedRequest) -> str:
     """Derive a new transaction id for resending a request, so that the server does not treat it as a retry."""
     try:
-        return str(uuid5(UUID(wish.transaction_id), "again"))
+        return str(uuid5(UUID(request.transaction_id), "again"))
     except ValueError:  # the id of a matched request that was not imported
-        return str(uuid5(NAMESPACE_OID, wish.transaction_id))
+        return str(uuid5(NAMESPACE_OID, request.transaction_id))

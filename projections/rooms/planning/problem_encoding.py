@@ -10,8 +10,9 @@ from collections.abc import Sequence
 from functools import cache, reduce
 from operator import or_
 
-from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import meetings
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.plan_types import Section
 from projections.rooms.planning.term_rooms import MovableAllocation, TermRooms
 from projections.rooms.planning.time_slots import time_slots
@@ -39,18 +40,23 @@ class PlanningProblem:
     """
 
     def __init__(self, rooms: TermRooms, new: Sequence[Section], movable: Sequence[MovableAllocation]) -> None:
-        catalog = rooms.catalog
+        self._encode_rooms(rooms.catalog)
+        self._encode_sections(rooms, new, movable)
+        self._encode_conflicts(rooms.calendar)
+
+    def _encode_rooms(self, catalog: Catalog) -> None:
         self.positions = sorted(range(len(catalog.rooms)), key=lambda position: catalog.rooms[position].seats)
         self.numbers = {position: number for number, position in enumerate(self.positions)}
-        renumbered = cache(self._renumbered)
         self.seats = [catalog.rooms[position].seats for position in self.positions]
         self.building = [catalog.building_at[position] for position in self.positions]
-        self.parts = [renumbered(catalog.bits[position]) for position in self.positions]
+        self.parts = [self._renumbered(catalog.bits[position]) for position in self.positions]
         self.joined = sum(1 << room for room, parts in enumerate(self.parts) if parts != 1 << room)
         self.overlapping = [
             [other for other in positions_in(parts | self.joined) if self.parts[other] & parts] for parts in self.parts
         ]
 
+    def _encode_sections(self, rooms: TermRooms, new: Sequence[Section], movable: Sequence[MovableAllocation]) -> None:
+        renumbered = cache(self._renumbered)
         self.sections = [*new, *(allocation.section for allocation in movable)]
         self.homes = {index: self.numbers[allocation.room] for index, allocation in enumerate(movable, len(new))}
         choices = [*map(rooms.available, new), *(_destinations(rooms, allocation) for allocation in movable)]
@@ -60,15 +66,18 @@ class PlanningProblem:
             for section, choice in zip(self.sections, choices, strict=True)
         ]
 
+    def _encode_conflicts(self, calendar: TermCalendar | None) -> None:
         times = [section.fit.times for section in self.sections]
-        covered, self.slot_times = time_slots(dict.fromkeys(times), rooms.calendar)
-        self.slots = [covered[hours] for hours in times]
+        slots_by_hours, self.slot_times = time_slots(dict.fromkeys(times), calendar)
+        self.slots = [slots_by_hours[hours] for hours in times]
         self.duration = [sum(end - start for start, end in meetings(hours)) for hours in times]
         self.in_slot = [0] * len(self.slot_times)
         for section, slots in enumerate(self.slots):
             for slot in slots:
                 self.in_slot[slot] |= 1 << section
-        neighbors = {hours: reduce(or_, (self.in_slot[slot] for slot in slots)) for hours, slots in covered.items()}
+        neighbors = {
+            hours: reduce(or_, (self.in_slot[slot] for slot in slots)) for hours, slots in slots_by_hours.items()
+        }
         self.neighbors = [neighbors[hours] for hours in times]
 
     def _renumbered(self, rooms: int) -> int:
@@ -85,7 +94,7 @@ def _destinations(rooms: TermRooms, allocation: MovableAllocation) -> int:
 
     As in a correction, a request that states no requirements needs as many seats as its present room has.
     """
-    section, fit = allocation.section, allocation.section.fit
-    if not (fit.seats or fit.needs or fit.wishes):
-        section = section._replace(fit=fit._replace(seats=rooms.catalog.rooms[allocation.room].seats))
+    section, requirements = allocation.section, allocation.section.fit
+    if not (requirements.seats or requirements.needs or requirements.wishes):
+        section = section._replace(fit=requirements._replace(seats=rooms.catalog.rooms[allocation.room].seats))
     return rooms.available(section) | 1 << allocation.room

@@ -44,12 +44,12 @@ def improve(assignment: Assignment, fixed: Iterable[MovableAllocation], goes_on:
     exchanges.changed.update(sections)
     for _ in range(PASSES_MAX):
         # Displacing others is costly to try, and rarely succeeds for a section that the last pass left in place.
-        unsettled, exchanges.changed = exchanges.changed, set()
+        recently_moved, exchanges.changed = exchanges.changed, set()
         exchanges.random.shuffle(sections)
         for section in sections:
             if not goes_on():
                 return
-            exchanges.improve_section(section, DISPLACED_MAX if section in unsettled else 0)
+            exchanges.improve_section(section, DISPLACED_MAX if section in recently_moved else 0)
         for course in exchanges.courses:
             if not goes_on():
                 return
@@ -85,9 +85,9 @@ class _Exchanges:
         self.changed: set[int] = set()
         self._undo: list[tuple[int, int]] = []
         self._pinned = assignment.unmoved()
-        self._rooms_in = Counter[int]()
+        self._rooms_by_building = Counter[int]()
         for room, building in enumerate(problem.building):
-            self._rooms_in[building] |= 1 << room
+            self._rooms_by_building[building] |= 1 << room
         courses = defaultdict[tuple[int, int], _Course](_Course)
         self._course_of = [courses[section.faculty_id, section.program_id] for section in problem.sections]
         self.courses = list(courses.values())
@@ -104,33 +104,35 @@ class _Exchanges:
         """Move a section to a better room if that lowers the total cost."""
         if self._pinned >> section & 1:
             return
-        before, room = self.total, self._assignment.rooms[section]
+        cost_before, room = self.total, self._assignment.rooms[section]
         self._put(section, NO_ROOM)
         cost = self._cost(section, room)
-        free = self._assignment.free_rooms(section)
-        better: list[int] = []
-        for other in self._best_first(section, -1 if displaced_max else free):
+        free_rooms = self._assignment.free_rooms(section)
+        better_rooms: list[int] = []
+        for other in self._best_first(section, -1 if displaced_max else free_rooms):
             if self._cost(section, other) >= cost:
                 break
-            if len(better) == ROOMS_TRIED:
-                better.append(next(self._best_first(section, free)))
+            if len(better_rooms) == ROOMS_TRIED:
+                better_rooms.append(next(self._best_first(section, free_rooms)))
                 break
-            better.append(other)
-        self._keep_if(self._place(section, better, displaced_max, cost) and self.total < before)
+            better_rooms.append(other)
+        self._commit_if(self._place(section, better_rooms, displaced_max, cost) and self.total < cost_before)
 
     def gather_course(self, course: _Course) -> None:
         """Move all sections of a split course into one building if that lowers the total cost."""
         if len(course.in_building) < 2:
             return
         candidates, rooms = self._problem.candidates, self._assignment.rooms
-        possible = [
-            inside for inside in self._rooms_in.values() if all(candidates[one] & inside for one in course.sections)
+        candidate_buildings = [
+            building_rooms
+            for building_rooms in self._rooms_by_building.values()
+            if all(candidates[section] & building_rooms for section in course.sections)
         ]
-        for inside in self.random.sample(possible, min(BUILDINGS_TRIED, len(possible))):
-            before = self.total
-            outside = [one for one in course.sections if not inside >> rooms[one] & 1]
-            is_placed = all(self._move_into(section, inside) for section in outside)
-            if self._keep_if(is_placed and self.total < before):
+        for inside in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
+            cost_before = self.total
+            sections_elsewhere = [section for section in course.sections if not inside >> rooms[section] & 1]
+            is_placed = all(self._move_into(section, inside) for section in sections_elsewhere)
+            if self._commit_if(is_placed and self.total < cost_before):
                 return
 
     def _move_into(self, section: int, rooms: int) -> bool:
@@ -154,9 +156,9 @@ class _Exchanges:
             if limit is not None and cost >= limit:
                 break
             for other in positions_in(blockers):
-                if not (free := assignment.free_rooms(other)):
+                if not (free_rooms := assignment.free_rooms(other)):
                     break
-                cost += self._cost_of_leaving(other, next(self._best_first(other, free)))
+                cost += self._cost_of_leaving(other, next(self._best_first(other, free_rooms)))
             else:
                 if limit is None or cost < limit:
                     best, limit = room, cost
@@ -167,9 +169,9 @@ class _Exchanges:
             self._put(other, NO_ROOM)
         self._put(section, best)
         for other in displaced:
-            if not (free := assignment.free_rooms(other)):
+            if not (free_rooms := assignment.free_rooms(other)):
                 return False
-            self._put(other, next(self._best_first(other, free)))
+            self._put(other, next(self._best_first(other, free_rooms)))
         return True
 
     def _best_first(self, section: int, rooms: int) -> Iterator[int]:
@@ -179,16 +181,16 @@ class _Exchanges:
             yield home
         by_count: dict[int, int] = {}
         for building, count in self._course_of[section].in_building.items():
-            by_count[count] = by_count.get(count, 0) | self._rooms_in[building]
+            by_count[count] = by_count.get(count, 0) | self._rooms_by_building[building]
         areas = [by_count[count] for count in sorted(by_count, reverse=True)]
         for level in self._problem.levels[section]:
-            left = level & rooms
-            for area in (*areas, -1) if left else ():
-                inside = left & area
-                left ^= inside
-                while inside:
-                    yield lowest(inside)
-                    inside &= inside - 1
+            remaining_rooms = level & rooms
+            for area in (*areas, -1) if remaining_rooms else ():
+                area_rooms = remaining_rooms & area
+                remaining_rooms ^= area_rooms
+                while area_rooms:
+                    yield lowest(area_rooms)
+                    area_rooms &= area_rooms - 1
 
     def _cost(self, section: int, room: int) -> int:
         """Return the cost of putting an unplaced section into a room."""
@@ -207,21 +209,21 @@ class _Exchanges:
         """Return the cost of moving a placed section to another room."""
         room, building = self._assignment.rooms[section], self._problem.building
         # `_cost` takes the section itself for a neighbor in its present building.
-        itself = self._course_of[section].pair_cost if building[room] != building[to] else 0
-        return self._cost(section, to) - self._cost(section, room) - itself
+        self_bonus = self._course_of[section].pair_cost if building[room] != building[to] else 0
+        return self._cost(section, to) - self._cost(section, room) - self_bonus
 
     def _put(self, section: int, room: int) -> None:
-        course, building, old = self._course_of[section], self._problem.building, self._assignment.rooms[section]
-        self._undo.append((section, old))
-        if old != NO_ROOM:
-            course.count(building[old], -1)
-            self.total -= self._cost(section, old)
+        course, building, old_room = self._course_of[section], self._problem.building, self._assignment.rooms[section]
+        self._undo.append((section, old_room))
+        if old_room != NO_ROOM:
+            course.count(building[old_room], -1)
+            self.total -= self._cost(section, old_room)
         if room != NO_ROOM:
             self.total += self._cost(section, room)
             course.count(building[room], 1)
         self._assignment.put(section, room)
 
-    def _keep_if(self, is_better: bool) -> bool:
+    def _commit_if(self, is_better: bool) -> bool:
         """Commit or undo the changes since the last call."""
         if is_better:
             self.changed.update(section for section, _ in self._undo)

@@ -60,8 +60,8 @@ class Search:
     def __init__(self, assignment: Assignment, required: int, goes_on: Callable[[int], bool]) -> None:
         self._assignment, self._required, self._goes_on = assignment, required, goes_on
         self._random = Random(0).random
-        self._listed = cache(lambda rooms: list(positions_in(rooms)))
-        self._placeable = sum(map(bool, assignment.problem.candidates))
+        self._room_list = cache(lambda rooms: list(positions_in(rooms)))
+        self._placeable_count = sum(map(bool, assignment.problem.candidates))
         self._steps = 0
 
     def maximize(self, fewest_unassigned: int, excluded: int = 0) -> None:
@@ -70,24 +70,28 @@ class Search:
         The sections in `excluded` are known to be hopeless, and are not tried.
         """
         assignment = self._assignment
-        patience = min(STALE_STEPS_MIN + STALE_STEPS_PER_SECTION * self._placeable, STALE_STEPS_MAX)
-        waiting = list(positions_in(assignment.unassigned & ~excluded))
-        best, best_rooms = len(waiting), list(assignment.rooms)
-        gained_at = next_check = self._steps
-        while best + excluded.bit_count() > fewest_unassigned and self._steps - gained_at < patience:
+        stale_steps_max = min(STALE_STEPS_MIN + STALE_STEPS_PER_SECTION * self._placeable_count, STALE_STEPS_MAX)
+        pending_sections = list(positions_in(assignment.unassigned & ~excluded))
+        fewest_pending, best_rooms = len(pending_sections), list(assignment.rooms)
+        last_gain_step = next_check = self._steps
+        while (
+            fewest_pending + excluded.bit_count() > fewest_unassigned and self._steps - last_gain_step < stale_steps_max
+        ):
             if self._steps >= next_check:
                 next_check = self._steps + _STEPS_PER_CHECK
-                if not self._goes_on(self._placeable - best - excluded.bit_count()):
+                if not self._goes_on(self._placeable_count - fewest_pending - excluded.bit_count()):
                     break
-            index = int(self._random() * len(waiting))
-            dropped = self._insert(waiting[index], self._required)
-            if dropped is None or (len(dropped) > 1 and self._random() > SETBACK_CHANCE ** (len(dropped) - 1)):
+            index = int(self._random() * len(pending_sections))
+            dropped_sections = self._insert(pending_sections[index], self._required)
+            if dropped_sections is None or (
+                len(dropped_sections) > 1 and self._random() > SETBACK_CHANCE ** (len(dropped_sections) - 1)
+            ):
                 assignment.rollback()
                 continue
             assignment.commit()
-            waiting[index : index + 1] = dropped
-            if len(waiting) < best:
-                best, best_rooms, gained_at = len(waiting), list(assignment.rooms), self._steps
+            pending_sections[index : index + 1] = dropped_sections
+            if len(pending_sections) < fewest_pending:
+                fewest_pending, best_rooms, last_gain_step = len(pending_sections), list(assignment.rooms), self._steps
         assignment.restore(best_rooms)
 
     def prioritize(self, order: Sequence[int]) -> None:
@@ -95,7 +99,7 @@ class Search:
         assignment, protected = self._assignment, self._required
         for section in order:
             if assignment.unassigned >> section & 1:
-                if not self._goes_on(self._placeable - assignment.unassigned.bit_count()):
+                if not self._goes_on(self._placeable_count - assignment.unassigned.bit_count()):
                     return
                 self._promote(section, protected)
             if assignment.rooms[section] != NO_ROOM:
@@ -103,12 +107,12 @@ class Search:
 
     def _promote(self, section: int, protected: int) -> None:
         """Give a section a room at the expense of at most one section that is not protected, if a way is found."""
-        assignment, give_up_at = self._assignment, self._steps + PROMOTION_STEPS
+        assignment, last_step = self._assignment, self._steps + PROMOTION_STEPS
         if cannot_join(assignment, section, protected):
             return
-        while self._steps < give_up_at:
-            dropped = self._insert(section, protected | 1 << section)
-            if dropped is not None and len(dropped) <= 1:
+        while self._steps < last_step:
+            dropped_sections = self._insert(section, protected | 1 << section)
+            if dropped_sections is not None and len(dropped_sections) <= 1:
                 assignment.commit()
                 return
             assignment.rollback()
@@ -119,41 +123,45 @@ class Search:
         Return the other sections that lost their rooms, or None if a protected one did. The caller commits or undoes.
         """
         assignment, pending = self._assignment, [section]
-        dropped: list[int] = []
+        dropped_sections: list[int] = []
         for step in range(CHAIN_STEPS_MAX):
             savepoint, index = assignment.savepoint(), int(self._random() * len(pending))
-            homeless = self._step(pending[index])
-            if step and len(homeless) > 1 and self._random() > CHAIN_SETBACK_CHANCE ** (len(homeless) - 1):
+            evicted_sections = self._step(pending[index])
+            if (
+                step
+                and len(evicted_sections) > 1
+                and self._random() > CHAIN_SETBACK_CHANCE ** (len(evicted_sections) - 1)
+            ):
                 assignment.rollback(savepoint)
                 continue
             del pending[index]
-            for other in homeless:
-                (pending if protected >> other & 1 else dropped).append(other)
+            for other in evicted_sections:
+                (pending if protected >> other & 1 else dropped_sections).append(other)
             if not pending:
-                return dropped
+                return dropped_sections
         return None
 
     def _step(self, section: int) -> list[int]:
         """Give a section a free or little used room, and return the evicted sections that find no free room."""
-        assignment, homeless = self._assignment, []
+        assignment, evicted_sections = self._assignment, []
         self._steps += 1
-        free = assignment.free_rooms(section)
-        for other in assignment.displace(section, lowest(free) if free else self._least_contested(section)):
-            if free := assignment.free_rooms(other):
-                assignment.put(other, lowest(free))
+        free_rooms = assignment.free_rooms(section)
+        for other in assignment.displace(section, lowest(free_rooms) if free_rooms else self._least_contested(section)):
+            if free_rooms := assignment.free_rooms(other):
+                assignment.put(other, lowest(free_rooms))
             else:
-                homeless.append(other)
-        return homeless
+                evicted_sections.append(other)
+        return evicted_sections
 
     def _least_contested(self, section: int) -> int:
         assignment = self._assignment
-        rooms = self._listed(assignment.problem.candidates[section])
-        best, fewest = NO_ROOM, len(assignment.rooms)
+        rooms = self._room_list(assignment.problem.candidates[section])
+        best_room, fewest_blockers = NO_ROOM, len(assignment.rooms)
         for _ in range(ROOMS_SAMPLED):
             room = rooms[int(self._random() * len(rooms))]
             count = assignment.blockers(section, room).bit_count()
             if count == 1:
                 return room
-            if count < fewest:
-                best, fewest = room, count
-        return best
+            if count < fewest_blockers:
+                best_room, fewest_blockers = room, count
+        return best_room

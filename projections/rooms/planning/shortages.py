@@ -18,30 +18,39 @@ from projections.rooms.planning.problem_encoding import PlanningProblem
 def full_slots(assignment: Assignment, catalog: Catalog) -> Sequence[FullSlot]:
     """Return, for each unassigned section that competes in a full slot, the one with the fewest rooms."""
     problem = assignment.problem
-    sets_in = cache(lambda slot: hall_sets(assignment, slot))
-    chosen: dict[tuple[int, int], HallSet] = {}
+    hall_sets_of = cache(lambda slot: hall_sets(assignment, slot))
+    selected_sets: dict[tuple[int, int], HallSet] = {}
     for section in positions_in(assignment.unassigned):
-        own = [found for slot in problem.slots[section] for found in sets_in(slot) if found.sections >> section & 1]
-        if own:
-            smallest = min(own, key=lambda found: (found.rooms.bit_count(), -found.shortage))
-            chosen.setdefault((smallest.sections, smallest.rooms), smallest)
-    return sorted((_described(problem, catalog, found) for found in chosen.values()), key=lambda slot: slot.hours)
+        containing_sets = [
+            hall_set
+            for slot in problem.slots[section]
+            for hall_set in hall_sets_of(slot)
+            if hall_set.sections >> section & 1
+        ]
+        if containing_sets:
+            smallest = min(containing_sets, key=lambda hall_set: (hall_set.rooms.bit_count(), -hall_set.shortage))
+            selected_sets.setdefault((smallest.sections, smallest.rooms), smallest)
+    return sorted(
+        (_to_full_slot(problem, catalog, hall_set) for hall_set in selected_sets.values()), key=lambda slot: slot.hours
+    )
 
 
-def _described(problem: PlanningProblem, catalog: Catalog, found: HallSet) -> FullSlot:
+def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet) -> FullSlot:
     """Describe a Hall set, with the whole period during which all its sections meet."""
-    members, moment = list(positions_in(found.sections)), problem.slot_times[found.slot]
-    fits = [problem.sections[member].fit for member in members]
-    held = [(start, end) for fit in fits for start, end in meetings(fit.times) if start <= moment < end]
-    limited = [weeks for fit in fits if (weeks := weeks_in(fit.times))]
-    period = max(start for start, _ in held), min(end for _, end in held)
-    common = set.intersection(*({spelling(need) for need in fit.needs} for fit in fits))
-    new = [member for member in members if member not in problem.homes]
+    members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
+    requirements = [problem.sections[member].fit for member in members]
+    overlapping_meetings = [
+        (start, end) for fit in requirements for start, end in meetings(fit.times) if start <= moment < end
+    ]
+    week_masks = [weeks for fit in requirements if (weeks := weeks_in(fit.times))]
+    period = max(start for start, _ in overlapping_meetings), min(end for _, end in overlapping_meetings)
+    common_needs = set.intersection(*({spelling(need) for need in fit.needs} for fit in requirements))
+    new_sections = [member for member in members if member not in problem.homes]
     return FullSlot(
-        hours=in_weeks(period, reduce(and_, limited) if limited else 0),
-        rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(found.rooms)))),
-        sections=new,
-        allocated=len(members) - len(new),
-        seats=min(fit.seats for fit in fits),
-        needs=[need for need in fits[0].needs if spelling(need) in common],
+        hours=in_weeks(period, reduce(and_, week_masks) if week_masks else 0),
+        rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(hall_set.rooms)))),
+        sections=new_sections,
+        allocated=len(members) - len(new_sections),
+        seats=min(fit.seats for fit in requirements),
+        needs=[need for need in requirements[0].needs if spelling(need) in common_needs],
     )

@@ -53,11 +53,11 @@ class TermRooms:
 
     def suitable(self, section: Section) -> int:
         """Return the rooms that the server would give to the section if they were free."""
-        return suited(self.catalog, section.fit) & self._allowed(section)
+        return suited(self.catalog, section.fit) & self._allowed_rooms(section)
 
     def available(self, section: Section) -> int:
         """Return the suitable rooms that are free for all meetings of the section."""
-        return available(self.catalog, self._free(section), section.fit) & self._allowed(section)
+        return available(self.catalog, self._free_rooms(section), section.fit) & self._allowed_rooms(section)
 
     def ranked(self, section: Section, rooms: int) -> Sequence[int]:
         """Split `rooms` into groups, best first, as `best_fit` ranks them. Groups may be empty."""
@@ -67,19 +67,19 @@ class TermRooms:
     def best_fit(self, section: Section) -> int | None:
         """Return the room that the server would choose for the section without a plan, or None for a denial."""
         labs = int(section.is_lab)
-        chosen = best_fit(self.catalog, self._free(section), 1 - labs, labs, False, section.fit)
-        return None if chosen is None else (*chosen.classrooms, *chosen.labs, *chosen.mobile)[0]
+        selection = best_fit(self.catalog, self._free_rooms(section), 1 - labs, labs, False, section.fit)
+        return None if selection is None else (*selection.classrooms, *selection.labs, *selection.mobile)[0]
 
     def take(self, section: Section, room: int) -> None:
         """Occupy a free room during the section's meetings."""
         self._occupancy.take(self.catalog.bits[room], section.fit.times)
         self._free_at.clear()
 
-    def _free(self, section: Section) -> int:
+    def _free_rooms(self, section: Section) -> int:
         times = section.fit.times
         if times not in self._free_at:
             self._free_at[times] = self._occupancy.free_at(times)
         return self._free_at[times] & self.catalog.open_to(section.faculty_id)
 
-    def _allowed(self, section: Section) -> int:
+    def _allowed_rooms(self, section: Section) -> int:
         return self.catalog.open_to(section.faculty_id) & (-1 if section.is_lab else ~self._index.labs)

@@ -24,25 +24,27 @@ def time_slots(all_times: Collection[Hours], calendar: TermCalendar | None = Non
     These are the starts of meetings that are followed by an end before the next start. Other moments add no conflict.
     Each weekday is divided separately, because breaks and the ends of the term remove different weeks from each.
     """
-    covered: dict[Hours, list[int]] = {hours: [] for hours in all_times}
+    slots_by_hours: dict[Hours, list[int]] = {hours: [] for hours in all_times}
     by_day = defaultdict[int, list[tuple[Hours, int, int, Weeks]]](list)
-    for hours in covered:
+    for hours in slots_by_hours:
         for start, end, weeks in requested_times(calendar, hours).spans:
             by_day[start // SLOTS_A_DAY].append((hours, start, end, weeks))
     times: list[int] = []
     for _, spans in sorted(by_day.items()):
         for week_class in _week_classes({weeks for *_, weeks in spans}):
-            held = [(hours, start, end) for hours, start, end, weeks in spans if weeks in week_class]
-            starts = sorted({start for _, start, _ in held})
-            peaks = sorted({starts[bisect_left(starts, end) - 1] for _, _, end in held})
-            for hours, start, end in held:
-                covered[hours] += range(len(times) + bisect_left(peaks, start), len(times) + bisect_left(peaks, end))
+            class_spans = [(hours, start, end) for hours, start, end, weeks in spans if weeks in week_class]
+            starts = sorted({start for _, start, _ in class_spans})
+            peaks = sorted({starts[bisect_left(starts, end) - 1] for _, _, end in class_spans})
+            for hours, start, end in class_spans:
+                slots_by_hours[hours] += range(
+                    len(times) + bisect_left(peaks, start), len(times) + bisect_left(peaks, end)
+                )
             times += peaks
-    return TimeSlots(covered, times)
+    return TimeSlots(slots_by_hours, times)
 
 
 def _week_classes(week_sets: Collection[Weeks]) -> Sequence[frozenset[Weeks]]:
     """Return the largest combinations of `week_sets` that have a week in common."""
     single_weeks = sorted({week for weeks in week_sets for week in each_week(weeks)})
     classes = dict.fromkeys(frozenset(weeks for weeks in week_sets if weeks & week) for week in single_weeks)
-    return [one for one in classes if not any(one < other for other in classes)]
+    return [week_class for week_class in classes if not any(week_class < other for other in classes)]

@@ -52,22 +52,24 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
         mobile = min(mobile, classrooms_left - classrooms)
         if not partial or classrooms + mobile + real_labs == 0:
             return None
-    needed = classrooms + mobile
+    classrooms_needed = classrooms + mobile
     # Skip the buildings before the first free room of the scarcer kind: they cannot satisfy the request.
-    scarce = free_labs if real_labs else free_classrooms
-    first = catalog.building_from[(scarce & -scarce).bit_length() - 1]
-    for _, base, building_classrooms, building_labs in catalog.buildings[first:]:
+    scarce_rooms = free_labs if real_labs else free_classrooms
+    first_building = catalog.building_from[(scarce_rooms & -scarce_rooms).bit_length() - 1]
+    for _, base, building_classrooms, building_labs in catalog.buildings[first_building:]:
         window = free >> base
-        here = window & building_classrooms
+        classrooms_here = window & building_classrooms
         labs_here = window & building_labs
-        if labs_here.bit_count() >= real_labs and here.bit_count() >= needed:
-            chosen = _lowest(here, needed, base)
-            return RoomSelection(chosen[:classrooms], _lowest(labs_here, real_labs, base), chosen[classrooms:])
-    chosen = _lowest(free_classrooms, needed, 0)
-    return RoomSelection(chosen[:classrooms], _lowest(free_labs, real_labs, 0), chosen[classrooms:])
+        if labs_here.bit_count() >= real_labs and classrooms_here.bit_count() >= classrooms_needed:
+            positions = _lowest_positions(classrooms_here, classrooms_needed, base)
+            return RoomSelection(
+                positions[:classrooms], _lowest_positions(labs_here, real_labs, base), positions[classrooms:]
+            )
+    positions = _lowest_positions(free_classrooms, classrooms_needed, 0)
+    return RoomSelection(positions[:classrooms], _lowest_positions(free_labs, real_labs, 0), positions[classrooms:])
 
 
-def _lowest(rooms: int, count: int, base: int) -> tuple[int, ...]:
+def _lowest_positions(rooms: int, count: int, base: int) -> tuple[int, ...]:
     """Return the indexes of the `count` lowest set bits of the bitmask `rooms`, each plus `base`.
 
     At least `count` bits must be set.

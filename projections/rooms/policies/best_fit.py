@@ -58,17 +58,19 @@ def index_of(catalog: Catalog) -> CatalogIndex:
         buildings[catalog.building_at[position]].append(position)
     seats = sorted({room.seats for room in rooms.values()})
     return CatalogIndex(
-        everywhere=_place(catalog, list(rooms)),
-        buildings=[_place(catalog, positions) for positions in buildings],
+        everywhere=_search_area(catalog, list(rooms)),
+        buildings=[_search_area(catalog, positions) for positions in buildings],
         labs=_bitmask(position for position, room in rooms.items() if room.kind == LAB),
         joined=_bitmask(position for position, room in rooms.items() if room.parts),
         labelled=dict(labelled),
         seats=seats,
-        with_seats=[_bitmask(position for position, room in rooms.items() if room.seats >= least) for least in seats],
+        with_seats=[
+            _bitmask(position for position, room in rooms.items() if room.seats >= min_seats) for min_seats in seats
+        ],
     )
 
 
-def _place(catalog: Catalog, positions: Sequence[int]) -> RoomSearchArea:
+def _search_area(catalog: Catalog, positions: Sequence[int]) -> RoomSearchArea:
     return RoomSearchArea(
         _bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats)
     )
@@ -81,13 +83,13 @@ def _bitmask(positions: Iterable[int]) -> int:
 def suited(catalog: Catalog, fit: Requirements) -> int:
     """Return the rooms that have the required capacity and labels, whether free or not."""
     index = index_of(catalog)
-    found = index.everywhere.rooms
+    suitable_rooms = index.everywhere.rooms
     if fit.seats:
-        enough = bisect_left(index.seats, fit.seats)
-        found = index.with_seats[enough] if enough < len(index.seats) else 0
+        capacity_index = bisect_left(index.seats, fit.seats)
+        suitable_rooms = index.with_seats[capacity_index] if capacity_index < len(index.seats) else 0
     for need in fit.needs:
-        found &= index.labelled.get(spelling(need), 0)
-    return found
+        suitable_rooms &= index.labelled.get(spelling(need), 0)
+    return suitable_rooms
 
 
 def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> int:
@@ -95,18 +97,18 @@ def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -
 
     Labs are included only if `labs` is not zero.
     """
-    found = suited(catalog, fit) & ~catalog.open_to(faculty_id)
-    return found if labs else found & ~index_of(catalog).labs
+    reserved_rooms = suited(catalog, fit) & ~catalog.open_to(faculty_id)
+    return reserved_rooms if labs else reserved_rooms & ~index_of(catalog).labs
 
 
 def available(catalog: Catalog, free: int, fit: Requirements) -> int:
     """Return the free rooms that meet the requirements. A joined (combined) room is free if all its parts are."""
-    found = suited(catalog, fit)
-    joined = found & index_of(catalog).joined
+    suitable_rooms = suited(catalog, fit)
+    joined = suitable_rooms & index_of(catalog).joined
     for position in positions_in(joined):
         if catalog.bits[position] & ~free:
             joined ^= 1 << position
-    return found & free & catalog.every | joined
+    return suitable_rooms & free & catalog.every | joined
 
 
 class _RoomPool:
@@ -118,24 +120,24 @@ class _RoomPool:
         self._rooms = sum(self._levels)
         self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
 
-    def has(self, count: int, place: RoomSearchArea) -> bool:
-        """Return whether the search area `place` has at least `count` of these rooms, even if some of them overlap."""
-        return (self._rooms & place.rooms).bit_count() >= count
+    def has(self, count: int, area: RoomSearchArea) -> bool:
+        """Return whether the search area `area` has at least `count` of these rooms, even if some of them overlap."""
+        return (self._rooms & area.rooms).bit_count() >= count
 
-    def best(self, count: int, place: RoomSearchArea) -> Sequence[_Ranked]:
-        """Return up to `count` of the best rooms in the search area `place`, no two of which share physical space."""
-        chosen: list[_Ranked] = []
+    def best(self, count: int, area: RoomSearchArea) -> Sequence[_Ranked]:
+        """Return up to `count` of the best rooms in the search area `area`, no two of which share physical space."""
+        ranked_rooms: list[_Ranked] = []
         if not count:
-            return chosen
-        used, order = 0, place.by_seats if self._is_by_seats else place.positions
+            return ranked_rooms
+        used_space, order = 0, area.by_seats if self._is_by_seats else area.positions
         for level, flags in enumerate(self._flags):
             for position in order:
-                if flags[position] == "1" and not self._bits[position] & used:
-                    used |= self._bits[position]
-                    chosen.append((level, position))
-                    if len(chosen) == count:
-                        return chosen
-        return chosen
+                if flags[position] == "1" and not self._bits[position] & used_space:
+                    used_space |= self._bits[position]
+                    ranked_rooms.append((level, position))
+                    if len(ranked_rooms) == count:
+                        return ranked_rooms
+        return ranked_rooms
 
 
 _Ranked = tuple[int, int]
@@ -160,19 +162,19 @@ def best_fit(
     levels = preference_levels(index, available(catalog, free, fit), fit.wishes)
     if classrooms + labs == 1:
         return _one_room(index, levels, bool(labs), bool(fit.seats))
-    of_classrooms = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
-    of_labs = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
-    real_labs = of_labs.best(labs, index.everywhere)
+    classroom_pool = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
+    lab_pool = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
+    real_labs = lab_pool.best(labs, index.everywhere)
     needed = classrooms + labs - len(real_labs)
-    rooms = of_classrooms.best(needed, index.everywhere)
+    rooms = classroom_pool.best(needed, index.everywhere)
     if len(rooms) < needed:
         if not partial or not (rooms or real_labs):
             return None
         classrooms = min(classrooms, len(rooms))
     best: Sequence[Sequence[_Ranked]] = rooms, real_labs
-    best = _in_one_building(catalog, fit, (of_classrooms, of_labs), best) or best
-    chosen, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best)
-    return RoomSelection(chosen[:classrooms], chosen_labs, chosen[classrooms:])
+    best = _in_one_building(catalog, fit, (classroom_pool, lab_pool), best) or best
+    chosen_classrooms, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best)
+    return RoomSelection(chosen_classrooms[:classrooms], chosen_labs, chosen_classrooms[classrooms:])
 
 
 BY_FIT: Final = Policy(2, BEST_FIT, best_fit)
@@ -189,11 +191,18 @@ def choose(
 
 def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) -> Sequence[int]:
     """Rank rooms in groups: most matched preferences first, then individual rooms before joined (combined) ones."""
-    met = [found]
-    for wish in wishes:
-        labelled = index.labelled.get(spelling(wish), 0)
-        met = [one_less & labelled | same & ~labelled for one_less, same in zip([0, *met], [*met, 0], strict=True)]
-    return [level for rooms in reversed(met) for level in (rooms & ~index.joined, rooms & index.joined)]
+    rooms_by_match_count = [found]
+    for preference in wishes:
+        labelled = index.labelled.get(spelling(preference), 0)
+        rooms_by_match_count = [
+            with_one_fewer & labelled | with_same_count & ~labelled
+            for with_one_fewer, with_same_count in zip(
+                [0, *rooms_by_match_count], [*rooms_by_match_count, 0], strict=True
+            )
+        ]
+    return [
+        level for rooms in reversed(rooms_by_match_count) for level in (rooms & ~index.joined, rooms & index.joined)
+    ]
 
 
 def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_seats: bool) -> RoomSelection | None:
@@ -203,9 +212,9 @@ def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_se
     if not best:
         return None
     if is_by_seats:
-        larger = bisect_left(index.with_seats, True, key=lambda rooms: bool(best & ~rooms))
-        best &= ~index.with_seats[larger] if larger < len(index.with_seats) else -1
-    best = next(rooms for place in index.buildings if (rooms := best & place.rooms))
+        next_capacity_index = bisect_left(index.with_seats, True, key=lambda rooms: bool(best & ~rooms))
+        best &= ~index.with_seats[next_capacity_index] if next_capacity_index < len(index.with_seats) else -1
+    best = next(rooms for area in index.buildings if (rooms := best & area.rooms))
     room = ((best & -best).bit_length() - 1,)
     if not is_lab:
         return RoomSelection(room, (), ())
@@ -213,20 +222,20 @@ def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_se
 
 
 def _in_one_building(
-    catalog: Catalog, fit: Requirements, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
+    catalog: Catalog, requirements: Requirements, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
     """Return a selection within one building that is as good as the overall `best`, or None if there is none."""
-    wanted = [[level for level, _ in ranked] for ranked in best]
-    found, fewest_seats = None, 0
-    for place in index_of(catalog).buildings:
-        if not all(pool.has(len(ranked), place) for pool, ranked in zip(pools, best, strict=True)):
+    best_levels = [[level for level, _ in ranked] for ranked in best]
+    best_selection, fewest_seats = None, 0
+    for area in index_of(catalog).buildings:
+        if not all(pool.has(len(ranked), area) for pool, ranked in zip(pools, best, strict=True)):
             continue
-        rooms = [pool.best(len(ranked), place) for pool, ranked in zip(pools, best, strict=True)]
-        if [[level for level, _ in ranked] for ranked in rooms] != wanted:
+        rooms = [pool.best(len(ranked), area) for pool, ranked in zip(pools, best, strict=True)]
+        if [[level for level, _ in ranked] for ranked in rooms] != best_levels:
             continue
-        if not fit.seats:
+        if not requirements.seats:
             return rooms
         seats = sum(catalog.rooms[position].seats for ranked in rooms for _, position in ranked)
-        if found is None or seats < fewest_seats:
-            found, fewest_seats = rooms, seats
-    return found
+        if best_selection is None or seats < fewest_seats:
+            best_selection, fewest_seats = rooms, seats
+    return best_selection

@@ -31,38 +31,46 @@ class TeachingHours:
         self._windows = dict.fromkeys(_WORKING_DAYS, _WORKING_HOURS)
         self._usual_starts: set[int] = set()
         for start, end in {meeting for hours in in_use for meeting in meetings(hours)}:
-            day, begins = divmod(start, SLOTS_A_DAY)
-            opens, closes = self._windows.get(day, (SLOTS_A_DAY, 0))
-            self._windows[day] = min(opens, begins), max(closes, begins + end - start)
-            self._usual_starts.add(begins)
+            day, start_slot = divmod(start, SLOTS_A_DAY)
+            window_start, window_end = self._windows.get(day, (SLOTS_A_DAY, 0))
+            self._windows[day] = min(window_start, start_slot), max(window_end, start_slot + end - start)
+            self._usual_starts.add(start_slot)
 
     def other_times(self, fit: Requirements, free_room: Callable[[Requirements], str | None]) -> Sequence[OtherTime]:
         """Return the nearest times, no two of which overlap, for which `free_room` names a room."""
-        found: list[OtherTime] = []
-        for hours in self._shifted(fit.hours):
-            moved = fit._replace(hours=hours)
-            if not any(do_meet(hours, other.hours) for other in found) and (room := free_room(moved)) is not None:
-                found.append(OtherTime(moved.times, room))
-                if len(found) == SUGGESTIONS_MAX:
+        suggestions: list[OtherTime] = []
+        for hours in self._shifted_hours(fit.hours):
+            shifted_requirements = fit._replace(hours=hours)
+            if (
+                not any(do_meet(hours, other.hours) for other in suggestions)
+                and (room := free_room(shifted_requirements)) is not None
+            ):
+                suggestions.append(OtherTime(shifted_requirements.times, room))
+                if len(suggestions) == SUGGESTIONS_MAX:
                     break
-        return found
+        return suggestions
 
-    def _shifted(self, hours: Hours) -> Iterator[Hours]:
+    def _shifted_hours(self, hours: Hours) -> Iterator[Hours]:
         """Yield the meetings with all of them shifted alike: to start times in use first, then by half hours."""
-        own = hours[0] % SLOTS_A_DAY
-        starts = self._usual_starts.union(range(own % (_HOUR // 2), SLOTS_A_DAY, _HOUR // 2))
+        original_start = hours[0] % SLOTS_A_DAY
+        starts = self._usual_starts.union(range(original_start % (_HOUR // 2), SLOTS_A_DAY, _HOUR // 2))
         first_day, last_day = hours[0] // SLOTS_A_DAY, hours[-2] // SLOTS_A_DAY
         shifts = sorted(
-            (start not in self._usual_starts, abs(start - own) + abs(days) * _DAY_DISTANCE, days, start - own)
+            (
+                start not in self._usual_starts,
+                abs(start - original_start) + abs(days) * _DAY_DISTANCE,
+                days,
+                start - original_start,
+            )
             for days in range(-first_day, len(DAYS) - last_day)
             for start in starts
-            if days or start != own
+            if days or start != original_start
         )
-        for *_, days, later in shifts:
-            if all(self._includes(start, end, days, later) for start, end in meetings(hours)):
-                yield tuple(time + days * SLOTS_A_DAY + later for time in hours)
+        for *_, days, slot_shift in shifts:
+            if all(self._includes(start, end, days, slot_shift) for start, end in meetings(hours)):
+                yield tuple(time + days * SLOTS_A_DAY + slot_shift for time in hours)
 
-    def _includes(self, start: int, end: int, days: int, later: int) -> bool:
-        day, begins = divmod(start, SLOTS_A_DAY)
-        opens, closes = self._windows.get(day + days, (0, 0))
-        return opens <= begins + later and begins + later + end - start <= closes
+    def _includes(self, start: int, end: int, days: int, slot_shift: int) -> bool:
+        day, start_slot = divmod(start, SLOTS_A_DAY)
+        window_start, window_end = self._windows.get(day + days, (0, 0))
+        return window_start <= start_slot + slot_shift and start_slot + slot_shift + end - start <= window_end

@@ -92,8 +92,8 @@ class Allocation:
         as_labs += [changes.get(room, {"to": room, "to_kind": CLASSROOM}) for room in self.mobile]
         classrooms = [changes[room]["to"] if room in changes else room for room in self.classrooms]
         self.classrooms = [room for room in classrooms if room is not None]
-        self.labs = [one["to"] for one in as_labs if one["to_kind"] == LAB]
-        self.mobile = [one["to"] for one in as_labs if one["to_kind"] == CLASSROOM]
+        self.labs = [change["to"] for change in as_labs if change["to_kind"] == LAB]
+        self.mobile = [change["to"] for change in as_labs if change["to_kind"] == CLASSROOM]
 
     def rename(self, names: Mapping[str, str]) -> None:
         """Rename rooms, given a mapping from old to new names."""
@@ -157,15 +157,15 @@ class _AllocationVersion(NamedTuple):
         return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
 
     def times(self) -> Mapping[int, Times]:
-        return {one.room: one.times for one in self.placements}
+        return {placement.room: placement.times for placement in self.placements}
 
     def names(self, term: TermRoomHistory) -> tuple[str, ...]:
         return term.catalog_at(self.seq).names(self.positions)
 
     def overlapping(self, term: TermRoomHistory, room: int) -> set[int]:
         """Return the catalog positions of this version's rooms that are `room` or share physical space with it."""
-        bits, wanted = term.catalog_at(self.seq).bits, term.catalog.bits[room]
-        return {position for position in self.positions if position == room or bits[position] & wanted}
+        bits, room_mask = term.catalog_at(self.seq).bits, term.catalog.bits[room]
+        return {position for position in self.positions if position == room or bits[position] & room_mask}
 
 
 class AllocationHistory:
@@ -189,10 +189,10 @@ class AllocationHistory:
         """
         rows = self._rows.get(term, ())
         if room is not None:
-            rooms = self._history.terms[term]
-            if (position := rooms.position_of(room)) is None:
+            term_history = self._history.terms[term]
+            if (position := term_history.position_of(room)) is None:
                 return iter(())
-            rows = [row for row in rows if self._stages(row)[-1].overlapping(rooms, position)]
+            rows = [row for row in rows if self._room_versions(row)[-1].overlapping(term_history, position)]
         return map(self._allocation, rows)
 
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
@@ -202,21 +202,26 @@ class AllocationHistory:
         corrected, the entry lists only the requested room, because its other rooms may have been held for different
         periods. Periods in a part of the room, or in a joined room that contains it, are included.
         """
-        rooms = self._history.terms[term]
-        if (position := rooms.position_of(room)) is None:
+        term_history = self._history.terms[term]
+        if (position := term_history.position_of(room)) is None:
             return []
         periods: list[Allocation] = []
         for row in self._rows.get(term, ()):
-            stages = self._stages(row)
-            if len(stages) == 1:
-                periods += [self._allocation(row)] if stages[0].overlapping(rooms, position) else []
+            versions_of_rooms = self._room_versions(row)
+            if len(versions_of_rooms) == 1:
+                periods += [self._allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
                 continue
-            began: dict[int, _AllocationVersion] = {}
-            for stage in stages:
-                held = stage.overlapping(rooms, position)
-                periods += [self._period(row, one, began.pop(one), stage.seq) for one in sorted(began.keys() - held)]
-                began = dict.fromkeys(sorted(held), stage) | began
-            periods += [self._period(row, one, start, None) for one, start in began.items()]
+            start_versions: dict[int, _AllocationVersion] = {}
+            for version in versions_of_rooms:
+                held_positions = version.overlapping(term_history, position)
+                periods += [
+                    self._period(row, held_position, start_versions.pop(held_position), version.seq)
+                    for held_position in sorted(start_versions.keys() - held_positions)
+                ]
+                start_versions = dict.fromkeys(sorted(held_positions), version) | start_versions
+            periods += [
+                self._period(row, held_position, start, None) for held_position, start in start_versions.items()
+            ]
         return sorted(periods, key=attrgetter("seq"))
 
     def changes(
@@ -227,19 +232,19 @@ class AllocationHistory:
         With `every_step`, return each change separately, including those that were undone later. With `room`, return
         only changes that affect that room.
         """
-        rooms = self._history.terms[term]
-        position = None if room is None else rooms.position_of(room)
+        term_history = self._history.terms[term]
+        position = None if room is None else term_history.position_of(room)
         if room is not None and position is None:
             return []
         changes = []
         for row in self._rows.get(term, ()):
-            timeline = self._timeline(row, rooms)
-            later = timeline[sum(stage.seq <= since_seq for stage in timeline) - 1 :]
-            steps = [step for step in pairwise(later) if _differ(*step, rooms, position)]
+            timeline = self._timeline(row, term_history)
+            later_versions = timeline[sum(version.seq <= since_seq for version in timeline) - 1 :]
+            steps = [step for step in pairwise(later_versions) if _versions_differ(*step, term_history, position)]
             if every_step:
-                changes += [self._change(row, rooms, [step]) for step in steps]
-            elif _differ(later[0], later[-1], rooms, position):
-                changes.append(self._change(row, rooms, steps))
+                changes += [self._change(row, term_history, [step]) for step in steps]
+            elif _versions_differ(later_versions[0], later_versions[-1], term_history, position):
+                changes.append(self._change(row, term_history, steps))
         return sorted(changes, key=attrgetter("changed_seq"))
 
     def rooms_in_use(self, term: str) -> tuple[int, int]:
@@ -257,7 +262,7 @@ class AllocationHistory:
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
         results, released = self._history.result, RESULTS.index(store.RELEASED)
-        return [self._stages(row)[-1].rooms for row in self._rows.get(term, ()) if results[row] != released]
+        return [self._room_versions(row)[-1].rooms for row in self._rows.get(term, ()) if results[row] != released]
 
     def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
@@ -265,14 +270,14 @@ class AllocationHistory:
         totals = {}
         for name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
-            kept = self._allocated_rooms(name)
+            selections = self._allocated_rooms(name)
             totals[name] = TermSummary(
                 opened=history.ts_us(term.opened_seq),
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
-                closed_by=None if closed_seq is None else self._cause(closed_seq)[0],
-                allocations=len(kept),
-                classrooms=sum(catalog.singles(rooms.classrooms + rooms.mobile) for rooms in kept),
-                labs=sum(catalog.singles(rooms.labs) for rooms in kept),
+                closed_by=None if closed_seq is None else self._actor_and_reason(closed_seq)[0],
+                allocations=len(selections),
+                classrooms=sum(catalog.singles(rooms.classrooms + rooms.mobile) for rooms in selections),
+                labs=sum(catalog.singles(rooms.labs) for rooms in selections),
                 totals=(catalog.total - catalog.labs_total, catalog.labs_total),
             )
         return totals
@@ -285,36 +290,36 @@ class AllocationHistory:
         for row, result in enumerate(history.result):
             if result in (confirmed, released) or (result == closed and history.answered[row] != history.ended[row]):
                 rows[history.wish_of(row).term].append(row)
-        return {term: sorted(of_term, key=history.answered.__getitem__) for term, of_term in rows.items()}
+        return {term: sorted(term_rows, key=history.answered.__getitem__) for term, term_rows in rows.items()}
 
-    def _stages(self, row: int) -> Sequence[_AllocationVersion]:
+    def _room_versions(self, row: int) -> Sequence[_AllocationVersion]:
         """Return an allocation's rooms at its confirmation and after each correction."""
         history, versions = self._history, self._history.versions.get(row, ())
         original = versions[0].placements if versions else ()
         requested = history.wish_at(row, 0).fit if versions else None
-        stages = [_AllocationVersion(history.answered[row], history.chosen(row), original, requested)]
+        versions_of_rooms = [_AllocationVersion(history.answered[row], history.chosen(row), original, requested)]
         for seq, _, placements in versions[1:]:
             catalog = history.terms[history.wish_of(row).term].catalog_at(seq)
             rooms = RoomSelection(*selection_of(catalog, placements))
-            stages.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
-        return stages
+            versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
+        return versions_of_rooms
 
     def _timeline(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
         """Return every version of an allocation's rooms, including renames.
 
         The first version is empty, and so is the last if the allocation has ended.
         """
-        stages = [_AllocationVersion(0, _NO_ROOMS), *self._stages(row)]
+        versions_of_rooms = [_AllocationVersion(0, _NO_ROOMS), *self._room_versions(row)]
         if ended_seq := self._history.ended[row]:
-            stages.append(_AllocationVersion(ended_seq, _NO_ROOMS))
+            versions_of_rooms.append(_AllocationVersion(ended_seq, _NO_ROOMS))
         for seq in term.relisted_seqs:
-            index = sum(stage.seq < seq for stage in stages)
-            relisted = stages[index - 1]._replace(seq=seq)
-            if relisted.names(term) != stages[index - 1].names(term):
-                stages.insert(index, relisted)
-        return stages
+            index = sum(version.seq < seq for version in versions_of_rooms)
+            relisted = versions_of_rooms[index - 1]._replace(seq=seq)
+            if relisted.names(term) != versions_of_rooms[index - 1].names(term):
+                versions_of_rooms.insert(index, relisted)
+        return versions_of_rooms
 
-    def _cause(self, seq: int) -> tuple[str, str | None]:
+    def _actor_and_reason(self, seq: int) -> tuple[str, str | None]:
         """Return the actor and the reason of an event that began, changed or ended allocations."""
         history = self._history
         if (note := history.note(seq)) is not None:
@@ -325,33 +330,51 @@ class AllocationHistory:
     def _allocation(self, row: int) -> Allocation:
         history = self._history
         request, requester, program = history.wish_of(row), history.asker_of(row), history.program_of(row)
-        seq, stages, names = history.answered[row], self._stages(row), history.terms[request.term].catalog.names
-        classrooms, labs, mobile = stages[-1].rooms
+        seq, versions_of_rooms, names = (
+            history.answered[row],
+            self._room_versions(row),
+            history.terms[request.term].catalog.names,
+        )
+        classrooms, labs, mobile = versions_of_rooms[-1].rooms
         allocation = Allocation(
-            request.term, requester.faculty_id, history.faculties[requester.faculty_id], requester.program_id, program,
-            history.transaction_id(row), list(names(classrooms)), list(names(labs)), list(names(mobile)),
-            history.ts_us(seq), history.epoch(seq), seq, history.hash_of(seq).hex(), request=history.decided[row],
-        )  # fmt: skip
+            term=request.term,
+            faculty_id=requester.faculty_id,
+            faculty=history.faculties[requester.faculty_id],
+            program_id=requester.program_id,
+            program=program,
+            transaction_id=history.transaction_id(row),
+            classrooms=list(names(classrooms)),
+            labs=list(names(labs)),
+            mobile=list(names(mobile)),
+            confirmed=history.ts_us(seq),
+            epoch=history.epoch(seq),
+            seq=seq,
+            hash=history.hash_of(seq).hex(),
+            request=history.decided[row],
+        )
         if requester.program != program:
             allocation.asked_as = requester.program
         if request.fit:
-            fit = request.fit.told()
-            allocation.hours, allocation.weeks = fit.get("hours", ()), fit.get("weeks", ())
-            allocation.group, allocation.also = fit.get("group"), request.fit.also
-        if len(stages) > 1:
-            allocation.corrected = history.ts_us(stages[-1].seq)
-            allocation.placements = self._split(row, stages[-1].placements, history.seq)
+            requirement_fields = request.fit.told()
+            allocation.hours, allocation.weeks = (
+                requirement_fields.get("hours", ()),
+                requirement_fields.get("weeks", ()),
+            )
+            allocation.group, allocation.also = requirement_fields.get("group"), request.fit.also
+        if len(versions_of_rooms) > 1:
+            allocation.corrected = history.ts_us(versions_of_rooms[-1].seq)
+            allocation.placements = self._partial_placements(row, versions_of_rooms[-1].placements, history.seq)
         if ended_seq := history.ended[row]:
             allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
             allocation.ended = history.ts_us(ended_seq)
-            allocation.ended_by, allocation.reason = self._cause(ended_seq)
+            allocation.ended_by, allocation.reason = self._actor_and_reason(ended_seq)
         return allocation
 
-    def _split(self, row: int, placements: Placements, seq: int) -> tuple[RoomPlacement, ...]:
+    def _partial_placements(self, row: int, placements: Placements, seq: int) -> tuple[RoomPlacement, ...]:
         """Return placements as of event `seq` with their dates, or nothing if each covers all the request's times."""
-        details = self._history.wish_at(row, seq)
-        term, hours = self._history.terms[details.term], details.fit.times if details.fit else ()
-        if all(one.times == Times.of(hours) for one in placements):
+        parameters = self._history.wish_at(row, seq)
+        term, hours = self._history.terms[parameters.term], parameters.fit.times if parameters.fit else ()
+        if all(placement.times == Times.of(hours) for placement in placements):
             return ()
         ids, calendar = term.catalog.ids, term.calendar_at(seq)
         return tuple(RoomPlacement(ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements)
@@ -369,11 +392,13 @@ class AllocationHistory:
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
         last_seq = history.seq if end_seq is None else end_seq - 1
-        own = tuple(one for one in history.placements(row, last_seq) if one.room == position)
-        period.placements = self._split(row, own, last_seq)
+        room_placements = tuple(
+            placement for placement in history.placements(row, last_seq) if placement.room == position
+        )
+        period.placements = self._partial_placements(row, room_placements, last_seq)
         if end_seq is not None:  # an amendment can end the period without a move
             period.state, period.ended = RELEASED, history.ts_us(end_seq)
-            period.ended_by, period.reason = self._cause(end_seq)
+            period.ended_by, period.reason = self._actor_and_reason(end_seq)
         for move in self._moves.get(row, ()):
             if (move.seq, move.to) == (seq, position):
                 period.moved_from = None if move.room is None else catalog.ids[move.room]
@@ -389,34 +414,46 @@ class AllocationHistory:
         The change is attributed to the last step that did more than rename rooms.
         """
         before, after = steps[0][0], steps[-1][1]
-        old, new = set(before.positions), set(after.positions)
+        old_positions, new_positions = set(before.positions), set(after.positions)
         if not before.seq:
             change = ADDED
         elif after.seq == term.closed_seq:
             change = CLOSED
-        elif new == old and before.fit != after.fit:
+        elif new_positions == old_positions and before.fit != after.fit:
             change = AMENDED
-        elif new == old:
+        elif new_positions == old_positions:
             change = RENAMED if before.times() == after.times() else MOVED
         else:
-            change = RELEASED if new < old and after.times().items() <= before.times().items() else MOVED
+            change = (
+                RELEASED if new_positions < old_positions and after.times().items() <= before.times().items() else MOVED
+            )
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
         seq = moves[-1] if moves else after.seq
+        actor, reason = self._actor_and_reason(seq)
         return AllocationChange(
-            self._allocation(row), change, before.names(term), after.names(term),
-            self._history.ts_us(seq), seq, *self._cause(seq), steps[0][1].seq - 1,
-        )  # fmt: skip
+            allocation=self._allocation(row),
+            change=change,
+            before=before.names(term),
+            after=after.names(term),
+            changed=self._history.ts_us(seq),
+            changed_seq=seq,
+            changed_by=actor,
+            change_reason=reason,
+            since_seq=steps[0][1].seq - 1,
+        )
 
 
-def _differ(before: _AllocationVersion, after: _AllocationVersion, term: TermRoomHistory, room: int | None) -> bool:
+def _versions_differ(
+    before: _AllocationVersion, after: _AllocationVersion, term: TermRoomHistory, room: int | None
+) -> bool:
     """Return whether two versions of an allocation differ in rooms, names, times or requirements.
 
     With `room`, only that room counts.
     """
 
-    def names(stage: _AllocationVersion) -> Mapping[int, tuple[str, Times | None, Requirements | None]]:
-        ids, times = term.catalog_at(stage.seq).ids, stage.times()
-        positions = stage.positions if room is None else stage.overlapping(term, room)
-        return {one: (ids[one], times.get(one), stage.fit) for one in positions}
+    def names(version: _AllocationVersion) -> Mapping[int, tuple[str, Times | None, Requirements | None]]:
+        ids, times = term.catalog_at(version.seq).ids, version.times()
+        positions = version.positions if room is None else version.overlapping(term, room)
+        return {position: (ids[position], times.get(position), version.fit) for position in positions}
 
     return names(before) != names(after)

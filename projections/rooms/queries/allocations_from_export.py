@@ -54,8 +54,8 @@ class AllocationsFromExport:
         self.terms: dict[str, TermAllocations] = {}
         """Terms by name, in opening order."""
         self._faculties: dict[int, str] = {}
-        self._held: dict[Transaction, Mapping[str, Any]] = {}
-        self._active: dict[Transaction, Allocation] = {}
+        self._proposals: dict[Transaction, Mapping[str, Any]] = {}
+        self._active_allocations: dict[Transaction, Allocation] = {}
         self._placements: dict[str, ExportedPlacements] = {}
 
     def take(self, event: Mapping[str, Any]) -> None:
@@ -63,8 +63,8 @@ class AllocationsFromExport:
         body = event["body"]
         match event["type"]:
             case "TermOpened":
-                opened = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
-                opened.list_rooms(body["rooms"])
+                term = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
+                term.list_rooms(body["rooms"])
                 self._placements[body["term"]] = ExportedPlacements(body["rooms"])
             case "TermRelisted":
                 self.terms[body["term"]].list_rooms(body["rooms"])
@@ -72,27 +72,27 @@ class AllocationsFromExport:
                 self._placements[body["term"]].relist(body["rooms"], body.get("renamed", {}))
             case "TermDated":
                 self._placements[body["term"]].set_dates(body, self.terms[body["term"]].allocations)
-            case "Corrected" if self._placements[body["term"]].is_needed(body, self._active):
-                self._placements[body["term"]].correct(body, self._active, event["ts"])
+            case "Corrected" if self._placements[body["term"]].is_needed(body, self._active_allocations):
+                self._placements[body["term"]].correct(body, self._active_allocations, event["ts"])
             case "Corrected":
-                moved: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
+                changes_by_transaction: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
                 for change in body["changes"]:
-                    moved.setdefault(_transaction(change), {})[change["room"]] = change
-                for transaction, changes in moved.items():
-                    self._active[transaction].move(changes)
-                    self._active[transaction].corrected = event["ts"]
+                    changes_by_transaction.setdefault(_transaction(change), {})[change["room"]] = change
+                for transaction, changes in changes_by_transaction.items():
+                    self._active_allocations[transaction].move(changes)
+                    self._active_allocations[transaction].corrected = event["ts"]
             case "TermClosed":
                 self._close(self.terms[body["term"]], event)
             case "FacultyRegistered":
                 self._faculties[body["faculty_id"]] = body["faculty"]
             case "Reserved":
-                self._held[_transaction(body)] = body
+                self._proposals[_transaction(body)] = body
             case "Confirmed":
-                self._confirm(self._held.pop(_transaction(body)), event)
+                self._confirm(self._proposals.pop(_transaction(body)), event)
             case "Rejected" | "Expired":
-                del self._held[_transaction(body)]
+                del self._proposals[_transaction(body)]
             case "Released":
-                _end(self._active.pop(_transaction(body)), RELEASED, event, body["reason"])
+                _end(self._active_allocations.pop(_transaction(body)), RELEASED, event, body["reason"])
 
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term."""
@@ -104,30 +104,45 @@ class AllocationsFromExport:
             return
         for allocation in self.terms[term].allocations:
             allocation.rename(names)
-        for transaction, held in self._held.items():
-            if held["term"] == term:
+        for transaction, proposal in self._proposals.items():
+            if proposal["term"] == term:
                 kinds = "classrooms", "labs", "mobile"
-                called = {kind: [names.get(room, room) for room in held[kind]] for kind in kinds}
-                self._held[transaction] = {**held, **called}
+                renamed_rooms = {kind: [names.get(room, room) for room in proposal[kind]] for kind in kinds}
+                self._proposals[transaction] = {**proposal, **renamed_rooms}
 
-    def _confirm(self, held: Mapping[str, Any], event: Mapping[str, Any]) -> None:
-        confirmed = Allocation(
-            held["term"], held["faculty_id"], self._faculties[held["faculty_id"]], held["program_id"], held["program"],
-            held["transaction_id"], held["classrooms"], held["labs"], held["mobile"],
-            event["ts"], event["epoch"], event["seq"], event["hash"], asked_as=held.get("asked_as"),
-            hours=held.get("hours", ()), group=held.get("group"),
-            weeks=held.get("weeks", ()), also=tuple(held.get("also", ())),
-        )  # fmt: skip
-        self._active[_transaction(held)] = confirmed
-        self.terms[confirmed.term].allocations.append(confirmed)
+    def _confirm(self, proposal: Mapping[str, Any], event: Mapping[str, Any]) -> None:
+        allocation = Allocation(
+            term=proposal["term"],
+            faculty_id=proposal["faculty_id"],
+            faculty=self._faculties[proposal["faculty_id"]],
+            program_id=proposal["program_id"],
+            program=proposal["program"],
+            transaction_id=proposal["transaction_id"],
+            classrooms=proposal["classrooms"],
+            labs=proposal["labs"],
+            mobile=proposal["mobile"],
+            confirmed=event["ts"],
+            epoch=event["epoch"],
+            seq=event["seq"],
+            hash=event["hash"],
+            asked_as=proposal.get("asked_as"),
+            hours=proposal.get("hours", ()),
+            group=proposal.get("group"),
+            weeks=proposal.get("weeks", ()),
+            also=tuple(proposal.get("also", ())),
+        )
+        self._active_allocations[_transaction(proposal)] = allocation
+        self.terms[allocation.term].allocations.append(allocation)
 
     def _close(self, term: TermAllocations, event: Mapping[str, Any]) -> None:
         term.closed, term.closed_by = event["ts"], event["actor"]
         for allocation in term.allocations:
             if allocation.state == CONFIRMED:
                 _end(allocation, CLOSED, event, None)
-                del self._active[allocation.faculty_id, allocation.transaction_id]
-        self._held = {transaction: held for transaction, held in self._held.items() if held["term"] != term.term}
+                del self._active_allocations[allocation.faculty_id, allocation.transaction_id]
+        self._proposals = {
+            transaction: proposal for transaction, proposal in self._proposals.items() if proposal["term"] != term.term
+        }
 
 
 def _transaction(body: Mapping[str, Any]) -> Transaction:

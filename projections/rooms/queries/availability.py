@@ -54,13 +54,13 @@ class Availability:
     @classmethod
     def of(cls, history: RequestHistory, term: str) -> Availability:
         """Read a term's current state or, if it is closed, its final state. Raises KeyError for an unknown term."""
-        found = history.terms[term]
-        seq = found.last_seq or history.seq
-        self = cls(found.catalog_at(seq), found.calendar_at(seq))
-        for (position, row, _, _), rooms in Occupancy(history, found, seq).groups:
+        term_history = history.terms[term]
+        seq = term_history.last_seq or history.seq
+        self = cls(term_history.catalog_at(seq), term_history.calendar_at(seq))
+        for (position, row, _, _), rooms in Occupancy(history, term_history, seq).groups:
             times = history.placed_times(row, position, seq)
             self._used[occupied(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
-        for position, times in found.closures_at(seq).items():
+        for position, times in term_history.closures_at(seq).items():
             self._closed[occupied(self.calendar, times)] |= 1 << position
         return self
 
@@ -75,32 +75,37 @@ class Availability:
     def on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
         used, closed = self._by_hour(self._used, day), self._by_hour(self._closed, day)
-        free = [self.catalog.every & ~(one | other) for one, other in zip(used, closed, strict=True)]
-        all_day = self.catalog.every
+        free = [
+            self.catalog.every & ~(used_rooms | closed_rooms)
+            for used_rooms, closed_rooms in zip(used, closed, strict=True)
+        ]
+        rooms_used_all_day = self.catalog.every
         for rooms in used:
-            all_day &= rooms
-        busy = [*USUAL_HOURS, *(hour for hour, rooms in enumerate(used) if rooms & ~all_day)]
-        positions = sorted(positions_in(self.catalog.every), key=lambda one: in_order(self.catalog.ids[one]))
+            rooms_used_all_day &= rooms
+        busy_hours = [*USUAL_HOURS, *(hour for hour, rooms in enumerate(used) if rooms & ~rooms_used_all_day)]
+        positions = sorted(positions_in(self.catalog.every), key=lambda position: in_order(self.catalog.ids[position]))
         by_building: defaultdict[str, list[int]] = defaultdict(list)
         for position in positions:
             by_building[self.catalog.rooms[position].building].append(position)
         names = sorted(by_building, key=lambda name: (-len(by_building[name]), in_order(name)))
         return DayAvailability(
-            day, range(min(busy), max(busy) + 1), self._hourly(None, positions, free),
+            day, range(min(busy_hours), max(busy_hours) + 1), self._hourly(None, positions, free),
             [self._hourly(name, by_building[name], free) for name in names], [rooms.bit_count() for rooms in used],
         )  # fmt: skip
 
     def _by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
         week = ALL_WEEKS if self.calendar is None else week_set([self.calendar.week_of(day)])
-        midnight, found = day.weekday() * SLOTS_A_DAY, [0] * 24
+        midnight, rooms_by_hour = day.weekday() * SLOTS_A_DAY, [0] * 24
         for times, rooms in rooms_by_times.items():
             for start, end, weeks in times.spans:
                 if weeks & week and midnight <= start < midnight + SLOTS_A_DAY:
                     for hour in range((start - midnight) // _SLOTS_AN_HOUR, (end - 1 - midnight) // _SLOTS_AN_HOUR + 1):
-                        found[hour] |= rooms
-        return found
+                        rooms_by_hour[hour] |= rooms
+        return rooms_by_hour
 
     def _hourly(self, building: str | None, positions: Sequence[int], free: Sequence[int]) -> HourlyRooms:
         rooms = self.catalog.rooms
-        by_hour = {hour: [rooms[one] for one in positions if mask >> one & 1] for hour, mask in enumerate(free)}
-        return HourlyRooms(building, [rooms[one] for one in positions], by_hour)
+        by_hour = {
+            hour: [rooms[position] for position in positions if mask >> position & 1] for hour, mask in enumerate(free)
+        }
+        return HourlyRooms(building, [rooms[position] for position in positions], by_hour)

@@ -31,13 +31,13 @@ def preview_of(
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None:
         return None
-    before, holders = term.catalog, sorted(past.holders(term, past.seq))
+    old_catalog, holders = term.catalog, sorted(past.holders(term, past.seq))
     said = tuple(said)
-    names = renamed(before, listed, said)
-    if before.is_sample:
+    names = renamed(old_catalog, listed, said)
+    if old_catalog.is_sample:
         return CatalogPreview(names, {}, is_sample=True, losing=len(losing_requests(past, name, listed, said)))
-    taken = [before.ids[holder.position] for holder in holders]
-    return CatalogPreview(names, perhaps_renamed(before, listed, names, taken), is_sample=False, losing=0)
+    occupied_rooms = [old_catalog.ids[holder.position] for holder in holders]
+    return CatalogPreview(names, perhaps_renamed(old_catalog, listed, names, occupied_rooms), is_sample=False, losing=0)
 
 
 def losing_requests(
@@ -51,6 +51,6 @@ def losing_requests(
     if term is None or term.closed_seq is not None or not term.catalog.is_sample:
         return ()
     names, kinds = renamed(term.catalog, listed, said), {room.id: room.kind for room in listed.single}
-    stays = [kinds.get(names.get(room.id, room.id)) == room.kind for room in term.catalog.rooms]
+    is_retained = [kinds.get(names.get(room.id, room.id)) == room.kind for room in term.catalog.rooms]
     holders = past.holders(term, past.seq if seq is None else seq)
-    return sorted({past.decided[holder.row] for holder in holders if not stays[holder.position]})
+    return sorted({past.decided[holder.row] for holder in holders if not is_retained[holder.position]})

@@ -38,18 +38,18 @@ class EventLogReader:
     """Look up and filter the events in a `RequestHistory`."""
 
     def __init__(self, chronicle: RequestHistory) -> None:
-        self._chronicle = chronicle
+        self._history = chronicle
 
     def event(self, seq: int) -> LogEvent | None:
         """Return the event with this sequence number, or None."""
-        history = self._chronicle
+        history = self._history
         if not 1 <= seq <= history.seq:
             return None
-        when = seq, history.epoch(seq), history.ts_us(seq)
+        event_position = seq, history.epoch(seq), history.ts_us(seq)
         if note := history.note(seq):
-            return LogEvent(*when, note.type, note.actor, None, dict(note.body))
+            return LogEvent(*event_position, note.type, note.actor, None, dict(note.body))
         kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
-        return LogEvent(*when, kind, self._actor(kind, row), history.decided[row], {})
+        return LogEvent(*event_position, kind, self._actor(kind, row), history.decided[row], {})
 
     def events(
         self,
@@ -64,24 +64,24 @@ class EventLogReader:
         `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `before` is an exclusive
         upper limit for the sequence number.
         """
-        last = self._chronicle.seq if before is None else min(before - 1, self._chronicle.seq)
-        found = islice(self._matching(last, types, faculty_ids), limit)
-        return [event for seq in found if (event := self.event(seq)) is not None]
+        last_seq = self._history.seq if before is None else min(before - 1, self._history.seq)
+        seqs = islice(self._matching_seqs(last_seq, types, faculty_ids), limit)
+        return [event for seq in seqs if (event := self.event(seq)) is not None]
 
     def moves(self, seq: int) -> Iterator[tuple[str, str, str | None]]:
         """Yield (program and section, old room, new room) for each change of a correction.
 
         The new room is None if the old one was released. The old room is empty if the section had none.
         """
-        history = self._chronicle
+        history = self._history
         for _, row, room, to in (move for move in history.moves if move.seq == seq):
-            details, program = history.wish_of(row), history.program_of(row)
-            ids, group = history.terms[details.term].catalog.ids, details.fit.group if details.fit else ""
+            parameters, program = history.wish_of(row), history.program_of(row)
+            ids, group = history.terms[parameters.term].catalog.ids, parameters.fit.group if parameters.fit else ""
             yield f"{program} {group}".rstrip(), "" if room is None else ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
         """Return the numbers of the requests whose rooms a correction changed, without duplicates."""
-        history = self._chronicle
+        history = self._history
         return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
 
     def leader(self) -> Leader | None:
@@ -89,26 +89,28 @@ class EventLogReader:
 
         `since_us` is when it became primary; later epochs that only add or remove in-sync backups do not reset it.
         """
-        history = self._chronicle
+        history = self._history
         for seq, epoch in reversed(history.epochs):
             note = history.note(seq)
-            started = {} if note is None else dict(note.body)
-            if started.get("cause") not in ("shrink", "grow"):
-                return Leader(str(started.get("primary")), epoch, history.ts_us(seq))
+            epoch_fields = {} if note is None else dict(note.body)
+            if epoch_fields.get("cause") not in ("shrink", "grow"):
+                return Leader(str(epoch_fields.get("primary")), epoch, history.ts_us(seq))
         return None
 
-    def _matching(
-        self, last: int, types: Collection[str] | None, faculty_ids: Collection[int] | None
+    def _matching_seqs(
+        self, last_seq: int, types: Collection[str] | None, faculty_ids: Collection[int] | None
     ) -> Iterator[int]:
-        history = self._chronicle
+        history = self._history
         kinds = {kind for kind, name in enumerate(KINDS) if kind != NOTE and (types is None or name in types)}
-        notes, askers = history.notes.values, history.askers.values
-        for seq in range(last, 0, -1):
+        notes, requesters = history.notes.values, history.askers.values
+        for seq in range(last_seq, 0, -1):
             kind, subject = history.kinds[seq - 1], history.subjects[seq - 1]
             if kind == NOTE:
                 if faculty_ids is None and (types is None or notes[subject].type in types):
                     yield seq
-            elif kind in kinds and (faculty_ids is None or askers[history.asker[subject]].faculty_id in faculty_ids):
+            elif kind in kinds and (
+                faculty_ids is None or requesters[history.asker[subject]].faculty_id in faculty_ids
+            ):
                 yield seq
 
     def _actor(self, event_type: str, row: int) -> str:
@@ -116,7 +118,7 @@ class EventLogReader:
 
         This is its faculty (requirement A18), except for expirations and releases.
         """
-        history = self._chronicle
+        history = self._history
         if event_type == "Expired":
             return SYSTEM_ACTOR
         if event_type == "Released":

@@ -74,43 +74,57 @@ def taken_for(
 
     `holders` lists the occupants of all rooms at the time of the decision, which followed event `seq`.
     """
-    fit, occupants = wish.fit or ANY, defaultdict[int, list[BlockingRequest]](list)
+    requirements, occupants = wish.fit or ANY, defaultdict[int, list[BlockingRequest]](list)
     seq = past.seq if seq is None else seq
     for holder in holders:
-        if past.is_occupying(holder, seq, fit.times):
+        if past.is_occupying(holder, seq, requirements.times):
             for position in positions_in(catalog.bits[holder.position]):
-                occupants[position].append(_occupant(past, holder, fit.times, seq))
-    found = defaultdict[tuple[BlockingRequest, ...], list[str]](list)
-    apart = list(_non_overlapping(catalog, rooms, wish))
-    for room in apart[:shown_max]:
-        by = {one: None for position in positions_in(catalog.bits[room]) for one in occupants[position]}
-        found[tuple(by)].append(catalog.ids[room])
-    shown = [UnavailableRooms(ids, sorted(by, key=_occupant_order)) for by, ids in found.items()]
-    return shown, len(apart[shown_max:])
+                occupants[position].append(_blocking_request(past, holder, requirements.times, seq))
+    rooms_by_occupants = defaultdict[tuple[BlockingRequest, ...], list[str]](list)
+    distinct_rooms = list(_non_overlapping(catalog, rooms, wish))
+    for room in distinct_rooms[:shown_max]:
+        blockers = {occupant: None for position in positions_in(catalog.bits[room]) for occupant in occupants[position]}
+        rooms_by_occupants[tuple(blockers)].append(catalog.ids[room])
+    groups = [
+        UnavailableRooms(ids, sorted(blockers, key=_occupant_order)) for blockers, ids in rooms_by_occupants.items()
+    ]
+    return groups, len(distinct_rooms[shown_max:])
 
 
-def _non_overlapping(catalog: Catalog, rooms: int, wish: RequestParameters) -> Iterator[int]:
+def _non_overlapping(catalog: Catalog, rooms: int, parameters: RequestParameters) -> Iterator[int]:
     """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
-    index, used = index_of(catalog), 0
-    if not wish.labs:
+    index, used_space = index_of(catalog), 0
+    if not parameters.labs:
         rooms &= ~index.labs
-    of_kind = index.labs if not wish.classrooms else 0
-    place = index.everywhere
-    order = place.by_seats if wish.fit and wish.fit.seats else place.positions
-    for position in sorted(order, key=lambda one: (index.joined >> one & 1, not of_kind >> one & 1)):
-        if rooms >> position & 1 and not catalog.bits[position] & used:
-            used |= catalog.bits[position]
+    preferred_kind = index.labs if not parameters.classrooms else 0
+    area = index.everywhere
+    order = area.by_seats if parameters.fit and parameters.fit.seats else area.positions
+    for position in sorted(
+        order, key=lambda position: (index.joined >> position & 1, not preferred_kind >> position & 1)
+    ):
+        if rooms >> position & 1 and not catalog.bits[position] & used_space:
+            used_space |= catalog.bits[position]
             yield position
 
 
-def _occupant(past: RequestHistory, holder: OccupiedRoom, wanted: Hours, seq: int) -> BlockingRequest:
-    """Return those meetings of an occupant that conflict with `wanted`, in the weeks in which they are in its room."""
-    row, fit = holder.row, past.wish_at(holder.row, seq).fit or ANY
-    there = [hours for hours in past.occupied_hours(holder, seq) if do_meet(hours, wanted)]
-    own = meetings(fit.hours) if fit.hours else chain.from_iterable(map(meetings, there))
-    conflicts = {one for one in own if do_meet(one, wanted) and any(do_meet(one, hours) for hours in there)}
-    weeks = reduce(or_, map(weeks_in, there), 0) if all(map(weeks_in, there)) else 0
-    return BlockingRequest(past.decided[row], past.program_of(row), fit.group, in_weeks(in_order(conflicts), weeks))
+def _blocking_request(
+    history: RequestHistory, holder: OccupiedRoom, requested_hours: Hours, seq: int
+) -> BlockingRequest:
+    """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
+    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if do_meet(hours, requested_hours)]
+    occupant_meetings = (
+        meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))
+    )
+    conflicts = {
+        meeting
+        for meeting in occupant_meetings
+        if do_meet(meeting, requested_hours) and any(do_meet(meeting, hours) for hours in hours_in_room)
+    }
+    weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
+    return BlockingRequest(
+        history.decided[row], history.program_of(row), requirements.group, in_weeks(in_order(conflicts), weeks)
+    )
 
 
 def _occupant_order(occupant: BlockingRequest) -> tuple[Hours, int]:
@@ -161,78 +175,104 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
     row = chronicle.row_of(number)
     if row is None:
         raise KeyError(number)
-    details = chronicle.wish_at(row, number)
-    term = chronicle.terms[details.term]
+    parameters = chronicle.wish_at(row, number)
+    requirements = parameters.fit or ANY
+    hours = requirements.times
+    term = chronicle.terms[parameters.term]
     catalog = term.catalog_at(number)
-    occupancy, hours = Occupancy(chronicle, term, number - 1), (details.fit or ANY).times
-    empty = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_during(number - 1, hours))
     faculty_id = chronicle.asker_of(row).faculty_id
-    free = empty & catalog.open_to(faculty_id)
-    policy = POLICIES.get(POLICY_NAMES[details.policy], BY_FIT)
-    planned = chronicle.chosen(row) if details.policy == PLANNED else None
-    chosen = planned or choose(policy, catalog, free, *details[1:4], details.fit) or _NOTHING
-    # For a denied request, find the rooms that it would have received as a partial request.
-    as_partial = details.classrooms, details.labs, True, details.fit
-    most = chosen if chosen != _NOTHING else choose(policy, catalog, free, *as_partial) or _NOTHING
-    missing = details.classrooms + details.labs - sum(map(len, most))
-    suitable, kept, labs = free, empty, catalog.labs
-    if details.fit is not None:
-        suitable, kept = (available(catalog, rooms, details.fit) for rooms in (free, empty))
+    allowed_rooms = catalog.open_to(faculty_id)
+    occupancy = Occupancy(chronicle, term, number - 1)
+    vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_during(number - 1, hours))
+    free_rooms = vacant_rooms & allowed_rooms
+
+    planned_selection = chronicle.chosen(row) if parameters.policy == PLANNED else None
+    selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
+
+    suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
+    if parameters.fit is not None:  # only a request with requirements can get a joined room
+        suitable_free = available(catalog, free_rooms, requirements)
+        suitable_vacant = available(catalog, vacant_rooms, requirements)
         labs = index_of(catalog).labs
-    kept &= kept_away(catalog, faculty_id, details.labs, details.fit or ANY) if catalog.kept else 0
-    allowed = catalog.open_to(faculty_id)
-    by_hour = reduce(or_, (rooms for one, rooms in occupancy.groups if chronicle.hours(one.row)), 0) & allowed
-    occupied = suited(catalog, details.fit or ANY) & ~available(catalog, free, details.fit or ANY) & allowed
-    shown = catalog.mask(islice(_non_overlapping(catalog, occupied, details), SHOWN_MAX)) if missing else 0
-    blocking = list(occupancy.conflicting(hours, shown)) if missing else []
-    occupants, more_occupied = (
-        taken_for(chronicle, catalog, blocking, details, occupied, seq=number - 1) if missing else ((), 0)
-    )
+    reserved_rooms = 0
+    if catalog.kept:
+        reserved_rooms = suitable_vacant & kept_away(catalog, faculty_id, parameters.labs, requirements)
+
+    unavailable: Sequence[UnavailableRooms] = ()
+    omitted_count = shared_count = 0
+    if missing_count:
+        suitable_rooms = suited(catalog, requirements) & allowed_rooms
+        occupied_rooms = suitable_rooms & ~available(catalog, free_rooms, requirements)
+        listed_rooms = catalog.mask(islice(_non_overlapping(catalog, occupied_rooms, parameters), SHOWN_MAX))
+        occupants = list(occupancy.conflicting(hours, listed_rooms))
+        unavailable, omitted_count = taken_for(
+            chronicle, catalog, occupants, parameters, occupied_rooms, seq=number - 1
+        )
+        if not hours:
+            hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.hours(occupant.row))
+            shared_count = (suitable_rooms & reduce(or_, hourly_rooms, 0)).bit_count()
+
     return ResultExplanation(
-        code=_code(chosen, missing),
-        asked_classrooms=details.classrooms,
-        asked_labs=details.labs,
-        free_classrooms=(suitable & ~labs).bit_count(),
-        free_labs=(suitable & labs).bit_count(),
-        classrooms=len(chosen.classrooms),
-        labs=len(chosen.labs),
-        mobile=len(chosen.mobile),
-        missing=missing,
-        building=_building(catalog, chosen),
-        others=_others(chronicle, row, details.term, occupancy.waiting),
-        fit=details.fit,
-        shared=(suited(catalog, details.fit or ANY) & by_hour).bit_count() if missing and not hours else 0,
-        kept=kept.bit_count(),
-        kept_for=catalog.keepers(kept),
-        taken=occupants,
-        taken_more=more_occupied,
-        is_planned=planned is not None,
+        code=_result_code(selection, missing_count),
+        asked_classrooms=parameters.classrooms,
+        asked_labs=parameters.labs,
+        free_classrooms=(suitable_free & ~labs).bit_count(),
+        free_labs=(suitable_free & labs).bit_count(),
+        classrooms=len(selection.classrooms),
+        labs=len(selection.labs),
+        mobile=len(selection.mobile),
+        missing=missing_count,
+        building=_building(catalog, selection),
+        others=_concurrent_requests(chronicle, row, parameters.term, occupancy.waiting),
+        fit=parameters.fit,
+        shared=shared_count,
+        kept=reserved_rooms.bit_count(),
+        kept_for=catalog.keepers(reserved_rooms),
+        taken=unavailable,
+        taken_more=omitted_count,
+        is_planned=planned_selection is not None,
     )
 
 
-_NOTHING: Final = RoomSelection((), (), ())
+def _rerun_policy(
+    catalog: Catalog, free_rooms: int, parameters: RequestParameters, planned_selection: RoomSelection | None
+) -> tuple[RoomSelection, int]:
+    """Return the rooms that a request got, and the number of requested rooms that were not available."""
+    policy = POLICIES.get(POLICY_NAMES[parameters.policy], BY_FIT)
+    classrooms, labs = parameters.classrooms, parameters.labs
+
+    def select(*, partial: bool) -> RoomSelection:
+        return choose(policy, catalog, free_rooms, classrooms, labs, partial=partial, fit=parameters.fit) or _NO_ROOMS
+
+    selection = planned_selection or select(partial=parameters.partial)
+    # For a denied request, count the rooms that it would have received as a partial request.
+    obtainable = select(partial=True) if selection == _NO_ROOMS else selection
+    return selection, classrooms + labs - sum(map(len, obtainable))
 
 
-def _code(chosen: RoomSelection, missing: int) -> str:
-    if chosen == _NOTHING:
+_NO_ROOMS: Final = RoomSelection((), (), ())
+
+
+def _result_code(selection: RoomSelection, missing: int) -> str:
+    if selection == _NO_ROOMS:
         return NOT_ENOUGH
     if missing:
         return FEWER
-    return MOBILE if chosen.mobile else WHOLE
+    return MOBILE if selection.mobile else WHOLE
 
 
-def _building(catalog: Catalog, chosen: RoomSelection) -> str | None:
-    buildings = {catalog.building_at[position] for rooms in chosen for position in rooms}
+def _building(catalog: Catalog, selection: RoomSelection) -> str | None:
+    buildings = {catalog.building_at[position] for rooms in selection for position in rooms}
     return catalog.buildings[buildings.pop()].name if len(buildings) == 1 else None
 
 
-def _others(chronicle: RequestHistory, row: int, term: str, waiting: set[int]) -> Sequence[int]:
+def _concurrent_requests(history: RequestHistory, row: int, term: str, waiting: set[int]) -> Sequence[int]:
     """Return the numbers of the term's other requests that were pending or decided shortly before this request."""
-    since_us = chronicle.ts_us(chronicle.decided[row]) - NEAR_US
-    recent: set[int] = set()
-    for other in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):
-        if len(recent) == OTHERS_MAX or chronicle.ts_us(chronicle.decided[other]) < since_us:
+    since_us = history.ts_us(history.decided[row]) - NEAR_US
+    recent_rows: set[int] = set()
+    for other_row in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):
+        if len(recent_rows) == OTHERS_MAX or history.ts_us(history.decided[other_row]) < since_us:
             break
-        if chronicle.wish_of(other).term == term:
-            recent.add(other)
-    return [chronicle.decided[other] for other in sorted(recent | waiting, reverse=True)[:OTHERS_MAX]]
+        if history.wish_of(other_row).term == term:
+            recent_rows.add(other_row)
+    return [history.decided[other_row] for other_row in sorted(recent_rows | waiting, reverse=True)[:OTHERS_MAX]]

@@ -28,13 +28,22 @@ class Occupancy:
         self.waiting: set[int] = set()
         examples: dict[Hashable, OccupiedRoom] = {}
         masks: dict[Hashable, int] = {}
-        wishes, wish, answered, corrected = history.wishes.values, history.wish, history.answered, history.versions
+        parameters, parameter_indexes, answered, corrected = (
+            history.wishes.values,
+            history.wish,
+            history.answered,
+            history.versions,
+        )
         for position in term.used_positions():
             bits = term.catalog.bits[position]
             for mark in history.marks_in(term, position, seq):
                 row = mark // 2
-                fit = wishes[wish[row]].fit
-                key = (position, row, None) if row in corrected else fit and (fit.hours, fit.weeks)
+                requirements = parameters[parameter_indexes[row]].fit
+                key = (
+                    (position, row, None)
+                    if row in corrected
+                    else requirements and (requirements.hours, requirements.weeks)
+                )
                 if key in masks:
                     masks[key] |= bits
                 else:

@@ -33,8 +33,12 @@ class Overview(NamedTuple):
 def current_term(history: RequestHistory, today: date, default: str) -> str:
     """Return `default`, unless its dates exclude `today` and those of another open term include it."""
     calendars = {name: term.calendar_at(history.seq) for name, term in history.terms.items() if term.closed_seq is None}
-    running = [name for name, calendar in calendars.items() if calendar is not None and today in calendar]
-    return running[-1] if running and calendars.get(default) is not None and default not in running else default
+    current_terms = [name for name, calendar in calendars.items() if calendar is not None and today in calendar]
+    return (
+        current_terms[-1]
+        if current_terms and calendars.get(default) is not None and default not in current_terms
+        else default
+    )
 
 
 def overview_of(history: RequestHistory, term: str, today: date) -> Overview:

@@ -25,7 +25,7 @@ CLOSED_ROOM: Final = "closed_room"
 KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM)
 
 _DENIED: Final = RESULTS.index(DENIED)
-_GOT_ROOMS: Final = (RESULTS.index(CONFIRMED), RESULTS.index(RELEASED))
+_GRANTED_RESULTS: Final = (RESULTS.index(CONFIRMED), RESULTS.index(RELEASED))
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""
@@ -74,20 +74,36 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
     calendar = availability.calendar
     if history.terms[term].closed_seq is not None or (calendar is not None and today > calendar.last):
         return PendingDecisions()
-    remaining = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
+    remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
-    found = [_denied(history, row, availability) for row in open_denials(history, term)]
-    found += [_unplaced(section, remaining) for section in query.unplaced()]
-    found += [one for section in query.over_capacity() if (one := _outgrown(section, availability, remaining))]
-    current = (one for one in found if one.when.times.overlaps(remaining))
-    sections = [one._replace(when=_from_now(one.when, remaining)) for one in current]
-    sections.sort(key=lambda one: (KINDS.index(one.kind), one.larger is None, -one.fit.seats, one.request))
-    return PendingDecisions(tuple(sections), tuple(_closures(query, remaining)))
+    candidates = [_denied_section(history, row, availability) for row in open_denials(history, term)]
+    candidates += [_unplaced_section(section, remaining_times) for section in query.unplaced()]
+    candidates += [
+        pending_section
+        for section in query.over_capacity()
+        if (pending_section := _over_capacity_section(section, availability, remaining_times))
+    ]
+    current = (
+        pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
+    )
+    sections = [
+        pending_section._replace(when=_without_past_dates(pending_section.when, remaining_times))
+        for pending_section in current
+    ]
+    sections.sort(
+        key=lambda pending_section: (
+            KINDS.index(pending_section.kind),
+            pending_section.larger is None,
+            -pending_section.fit.seats,
+            pending_section.request,
+        )
+    )
+    return PendingDecisions(tuple(sections), tuple(_closures(query, remaining_times)))
 
 
-def _from_now(when: DatedTimes, remaining: Times) -> DatedTimes:
+def _without_past_dates(when: DatedTimes, remaining_times: Times) -> DatedTimes:
     """Drop past dates, unless the times cover the whole term and are therefore shown without dates."""
-    return when if when.is_whole else when._replace(stored=when.stored & remaining)
+    return when if when.is_whole else when._replace(stored=when.stored & remaining_times)
 
 
 def open_denials(history: RequestHistory, term: str) -> list[int]:
@@ -97,15 +113,18 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
     denials = defaultdict[tuple[int, str, int, bool], list[int]](list)
-    first = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
-    for row in _rows_like_denials(history, first) if first >= 0 else ():
-        result, details = history.result[row], history.wish_at(row, 0)
-        if details.term != term or (result != _DENIED and result not in _GOT_ROOMS):
+    first_denial = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
+    for row in _rows_that_may_replace_denials(history, first_denial) if first_denial >= 0 else ():
+        result, parameters = history.result[row], history.wish_at(row, 0)
+        if parameters.term != term or (result != _DENIED and result not in _GRANTED_RESULTS):
             continue
-        fit, faculty_id = details.fit or ANY, history.asker_of(row).faculty_id
-        keys = [(faculty_id, plain(name), fit.weeks, details.classrooms > 0) for name in names_of_row(history, row)]
+        requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
+        keys = [
+            (faculty_id, plain(name), requirements.weeks, parameters.classrooms > 0)
+            for name in names_of_row(history, row)
+        ]
         for key in denials.keys() & keys:
-            replaced = _replaced(history, denials[key], row)
+            replaced = _replaced_denials(history, denials[key], row)
             denials[key] = [denial for denial in denials[key] if denial not in replaced]
         if result == _DENIED:
             denials[keys[0]].append(row)
@@ -114,80 +133,99 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program and section, followed by the names of cross-listed sections."""
-    fit = history.wish_at(row, 0).fit or ANY
-    return f"{history.program_of(row)} {fit.group}".rstrip(), *fit.also
+    requirements = history.wish_at(row, 0).fit or ANY
+    return f"{history.program_of(row)} {requirements.group}".rstrip(), *requirements.also
 
 
-def _replaced(history: RequestHistory, denials: Sequence[int], row: int) -> Sequence[int]:
+def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int) -> Sequence[int]:
     """Return those of a section's denials that a request replaces: the ones at its times, or else the latest one.
 
     An import can request each meeting of a section separately, and those requests do not replace each other.
     """
-    times = {one: Times.of((history.wish_at(one, 0).fit or ANY).times) for one in (*denials, row)}
+    times = {
+        request_row: Times.of((history.wish_at(request_row, 0).fit or ANY).times) for request_row in (*denials, row)
+    }
     overlapping = [denial for denial in denials if times[denial].overlaps(times[row])]
     return overlapping or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
 
 
 def _are_of_one_import(history: RequestHistory, earlier: int, later: int) -> bool:
     """Estimate whether two requests were imported together. The log does not record imports."""
-    apart_us = history.ts_us(history.decided[later]) - history.ts_us(history.decided[earlier])
+    gap_us = history.ts_us(history.decided[later]) - history.ts_us(history.decided[earlier])
     ids = map(history.transaction_id, (earlier, later))
-    return apart_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))
+    return gap_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))
 
 
-def _rows_like_denials(history: RequestHistory, first: int) -> Iterator[int]:
-    """Yield the rows from `first` on, except those whose program's name shows that they cannot replace a denial."""
-    rows = range(first, len(history.result))
-    denied = {
+def _rows_that_may_replace_denials(history: RequestHistory, first_denial: int) -> Iterator[int]:
+    """Yield the rows from `first_denial` on whose program's name does not rule out that they replace a denial."""
+    rows = range(first_denial, len(history.result))
+    denied_names = {
         plain(f"{history.program_of(row)} {(history.wish_at(row, 0).fit or ANY).group}")
         for row in rows if history.result[row] == _DENIED
     }  # fmt: skip
-    prefixes = {name[:end] for name in denied for end in range(1, len(name) + 1)}
+    prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
     programs = {key for key, name in history.programs.items() if plain(name) in prefixes}
-    askers = {number for number, asker in enumerate(history.askers.values) if asker[:2] in programs}
-    wishes, wish, asker = history.wishes.values, history.wish, history.asker
-    return (row for row in rows if asker[row] in askers or (wishes[wish[row]].fit or ANY).also)
-
-
-def _denied(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
-    fit = history.wish_of(row).fit or ANY
-    return PendingSection(
-        NO_ROOM, history.decided[row], history.transaction_id(row), history.asker_of(row).faculty_id,
-        names_of_row(history, row)[0], fit,
-        DatedTimes(Times.of(fit.times), fit.times, availability.calendar), is_denied=True,
-    )  # fmt: skip
-
-
-def _pending(kind: str, section: PlacedSection, when: DatedTimes) -> PendingSection:
-    return PendingSection(
-        kind, section.request, section.transaction_id, section.faculty_id, section.names[0], section.fit, when
+    requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in programs}
+    requester_by_row, parameters, parameter_indexes = history.asker, history.wishes.values, history.wish
+    return (
+        row
+        for row in rows
+        if requester_by_row[row] in requester_indexes or (parameters[parameter_indexes[row]].fit or ANY).also
     )
 
 
-def _unplaced(section: PlacedSection, remaining: Times) -> PendingSection:
+def _denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
+    requirements = history.wish_of(row).fit or ANY
+    return PendingSection(
+        kind=NO_ROOM,
+        request=history.decided[row],
+        transaction_id=history.transaction_id(row),
+        faculty_id=history.asker_of(row).faculty_id,
+        name=names_of_row(history, row)[0],
+        fit=requirements,
+        when=DatedTimes(Times.of(requirements.times), requirements.times, availability.calendar),
+        is_denied=True,
+    )
+
+
+def _pending_section(kind: str, section: PlacedSection, when: DatedTimes) -> PendingSection:
+    return PendingSection(
+        kind=kind,
+        request=section.request,
+        transaction_id=section.transaction_id,
+        faculty_id=section.faculty_id,
+        name=section.names[0],
+        fit=section.fit,
+        when=when,
+    )
+
+
+def _unplaced_section(section: PlacedSection, remaining_times: Times) -> PendingSection:
     assert section.unplaced is not None
-    has_room = any(when.times.overlaps(remaining) for _, when in section.placements)
-    return _pending(SOME_DATES if has_room else NO_ROOM, section, section.unplaced)
+    has_room = any(when.times.overlaps(remaining_times) for _, when in section.placements)
+    return _pending_section(SOME_DATES if has_room else NO_ROOM, section, section.unplaced)
 
 
-def _outgrown(section: PlacedSection, availability: Availability, remaining: Times) -> PendingSection | None:
+def _over_capacity_section(
+    section: PlacedSection, availability: Availability, remaining_times: Times
+) -> PendingSection | None:
     """Describe the smallest room in which the section still meets, with the room that an amendment would choose."""
-    catalog, placed = availability.catalog, dict(section.placements)
-    rooms = [room for room in section.over_capacity if placed[room.id].times.overlaps(remaining)]
+    catalog, dates_by_room = availability.catalog, dict(section.placements)
+    rooms = [room for room in section.over_capacity if dates_by_room[room.id].times.overlaps(remaining_times)]
     if not rooms:
         return None
-    room = min(rooms, key=lambda one: one.seats)
-    free = availability.free_during(placed[room.id].times) | catalog.bits[catalog.ids.index(room.id)]
+    room = min(rooms, key=lambda candidate: candidate.seats)
+    free = availability.free_during(dates_by_room[room.id].times) | catalog.bits[catalog.ids.index(room.id)]
     labs = int(room.kind == LAB)
-    chosen = best_fit(catalog, free & catalog.open_to(section.faculty_id), 1 - labs, labs, False, section.fit)
-    larger = next((catalog.rooms[position] for positions in chosen or () for position in positions), None)
-    return _pending(OVER_CAPACITY, section, placed[room.id])._replace(room=room, larger=larger)
+    selection = best_fit(catalog, free & catalog.open_to(section.faculty_id), 1 - labs, labs, False, section.fit)
+    larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
+    return _pending_section(OVER_CAPACITY, section, dates_by_room[room.id])._replace(room=room, larger=larger)
 
 
-def _closures(query: PlacementQuery, remaining: Times) -> Iterator[PendingClosure]:
-    together: defaultdict[tuple[DatedTimes, str], list[str]] = defaultdict(list)
+def _closures(query: PlacementQuery, remaining_times: Times) -> Iterator[PendingClosure]:
+    rooms_by_closure: defaultdict[tuple[DatedTimes, str], list[str]] = defaultdict(list)
     for room, when, _, reason in query.closures():
-        if when.times.overlaps(remaining):
-            together[_from_now(when, remaining), reason].append(room)
-    for when, reason in sorted(together, key=lambda key: key[0].occurrences()[:1]):
-        yield PendingClosure(tuple(together[when, reason]), when, reason)
+        if when.times.overlaps(remaining_times):
+            rooms_by_closure[_without_past_dates(when, remaining_times), reason].append(room)
+    for when, reason in sorted(rooms_by_closure, key=lambda key: key[0].occurrences()[:1]):
+        yield PendingClosure(tuple(rooms_by_closure[when, reason]), when, reason)

@@ -82,7 +82,7 @@ class PlacementQuery:
     @cached_property
     def sections(self) -> Sequence[PlacedSection]:
         """All confirmed, unreleased requests in request order, including those that have lost all their rooms."""
-        return self._confirmed(mark for marks in self._term.given.values() for mark in marks)
+        return self._confirmed_sections(mark for marks in self._term.given.values() for mark in marks)
 
     def section(self, request: int, /) -> PlacedSection | None:
         """Return the section with this request number, or None if it is not confirmed in this term."""
@@ -90,26 +90,39 @@ class PlacementQuery:
 
     def unplaced(self) -> list[PlacedSection]:
         """Return the sections that lack a room on some or all dates."""
-        return [section for section in self._corrected if section.unplaced is not None]
+        return [section for section in self._corrected_sections if section.unplaced is not None]
 
     def over_capacity(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
-        wishes, wish, rows = self._history.wishes.values, self._history.wish, set[int]()
-        for room, marks in ((room, self._term.given.get(at, ())) for at, room in enumerate(self._catalog.rooms)):
-            rows.update(mark // 2 for mark in marks if 0 < room.seats < (wishes[wish[mark // 2]].fit or ANY).seats)
-        candidates = [*self._corrected, *self._confirmed(2 * row for row in rows - self._history.versions.keys())]
-        return sorted((one for one in candidates if one.over_capacity), key=lambda one: one.request)
+        parameters, parameter_indexes, rows = self._history.wishes.values, self._history.wish, set[int]()
+        for room, marks in (
+            (room, self._term.given.get(position, ())) for position, room in enumerate(self._catalog.rooms)
+        ):
+            rows.update(
+                mark // 2
+                for mark in marks
+                if 0 < room.seats < (parameters[parameter_indexes[mark // 2]].fit or ANY).seats
+            )
+        candidates = [
+            *self._corrected_sections,
+            *self._confirmed_sections(2 * row for row in rows - self._history.versions.keys()),
+        ]
+        return sorted((section for section in candidates if section.over_capacity), key=lambda section: section.request)
 
     def closures(self) -> list[RoomClosure]:
         """Return the closures that take effect within the term, in catalog order."""
-        closed_by = {one.room: one.seq for one in self._term.closure_changes if one.seq <= self._seq and one.closes}
-        found = []
+        closed_by = {
+            change.room: change.seq
+            for change in self._term.closure_changes
+            if change.seq <= self._seq and change.closes
+        }
+        closures = []
         for room, times in sorted(self._term.closures_at(self._seq).items()):
             note, when = self._history.note(closed_by[room]), DatedTimes(times, (), self.calendar)
             assert note is not None, "a correction is stored as a note"
             if when.times:
-                found.append(RoomClosure(self._catalog.ids[room], when, closed_by[room], dict(note.body)["reason"]))
-        return found
+                closures.append(RoomClosure(self._catalog.ids[room], when, closed_by[room], dict(note.body)["reason"]))
+        return closures
 
     def meetings_on(self, day: date) -> list[DatedMeeting]:
         """Return the meetings of one date by time. There are none if the date is not in the term."""
@@ -124,8 +137,8 @@ class PlacementQuery:
         if (calendar := self.calendar) is None:
             return []
         scope = calendar.times(first or calendar.first, last or calendar.last)
-        found = (meeting for section in sections for meeting in _meetings(section, scope))
-        return sorted(found, key=_by_time)
+        all_meetings = (meeting for section in sections for meeting in _meetings(section, scope))
+        return sorted(all_meetings, key=_by_time)
 
     def meetings_in(self, room: str, first: date, last: date) -> list[DatedMeeting]:
         """Return the meetings that occupy any part of a room on these dates. This reads only that room's sections.
@@ -133,18 +146,26 @@ class PlacementQuery:
         In a term without dates, every meeting counts in every week. Raises ValueError for an unknown room.
         """
         catalog, term = self._catalog, self._term
-        own = catalog.bits[catalog.ids.index(room)]
-        rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & own}
-        given = [mark for position in rooms.values() for mark in term.given.get(position, ())]
-        sections = self._confirmed([*given, *(mark for one in rooms.values() for _, mark in term.marks(one))])
+        room_mask = catalog.bits[catalog.ids.index(room)]
+        rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & room_mask}
+        proposal_marks = [mark for position in rooms.values() for mark in term.given.get(position, ())]
+        sections = self._confirmed_sections(
+            [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.marks(position))]
+        )
         if self.calendar is None:
             days = [first + timedelta(offset) for offset in range((last - first).days + 1)]
-            found = sorted((one for section in sections for one in _weekly_meetings(section, days)), key=_by_time)
+            room_meetings = sorted(
+                (meeting for section in sections for meeting in _weekly_meetings(section, days)), key=_by_time
+            )
         else:
             first, last = max(first, self.calendar.first), min(last, self.calendar.last)
-            found = self.meetings(sections, first, last) if first <= last else []
+            room_meetings = self.meetings(sections, first, last) if first <= last else []
         # A section may have several parts of a joined room.
-        return list({(*one[:3], one.section.request): one for one in found if one.room in rooms}.values())
+        return list(
+            {
+                (*meeting[:3], meeting.section.request): meeting for meeting in room_meetings if meeting.room in rooms
+            }.values()
+        )
 
     def changes_to_vacate(self, rooms: Iterable[str], at: Sequence[Period] | None = None) -> list[PlacementChange]:
         """Return the changes that ask the server to move every section out of these rooms during `at`.
@@ -165,32 +186,45 @@ class PlacementQuery:
         return {section.request: section for section in self.sections}
 
     @cached_property
-    def _corrected(self) -> Sequence[PlacedSection]:
+    def _corrected_sections(self) -> Sequence[PlacedSection]:
         history = self._history
-        return self._confirmed(2 * row for row in history.versions if history.wish_of(row).term == self._term.name)
+        return self._confirmed_sections(
+            2 * row for row in history.versions if history.wish_of(row).term == self._term.name
+        )
 
-    def _confirmed(self, marks: Iterable[int]) -> list[PlacedSection]:
+    def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:
         history, seq = self._history, self._seq
-        answered = (row for row in sorted({mark // 2 for mark in marks}) if 0 < history.answered[row] <= seq)
-        return [self._section(row) for row in answered if not 0 < history.ended[row] <= seq]
+        answered_rows = (row for row in sorted({mark // 2 for mark in marks}) if 0 < history.answered[row] <= seq)
+        return [self._section(row) for row in answered_rows if not 0 < history.ended[row] <= seq]
 
     def _section(self, row: int) -> PlacedSection:
         history, seq, rooms = self._history, self._seq, self._catalog.rooms
-        fit, placements = history.wish_at(row, seq).fit or ANY, history.placements(row, seq)
-        placed = [
-            RoomPlacement(rooms[room].id, DatedTimes(times, fit.times, self.calendar)) for room, times, _ in placements
+        requirements, placements = history.wish_at(row, seq).fit or ANY, history.placements(row, seq)
+        room_placements = [
+            RoomPlacement(rooms[room].id, DatedTimes(times, requirements.times, self.calendar))
+            for room, times, _ in placements
         ]
         revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
-        unplaced = DatedTimes(unplaced_times(placements, fit.times), fit.times, self.calendar) if revisions else None
+        unplaced = (
+            DatedTimes(unplaced_times(placements, requirements.times), requirements.times, self.calendar)
+            if revisions
+            else None
+        )
         too_small = [
-            rooms[one.room] for one, (_, when) in zip(placements, placed, strict=True)
-            if 0 < rooms[one.room].seats < fit.seats and when.times
+            rooms[placement.room] for placement, (_, when) in zip(placements, room_placements, strict=True)
+            if 0 < rooms[placement.room].seats < requirements.seats and when.times
         ]  # fmt: skip
         return PlacedSection(
-            history.decided[row], history.transaction_id(row), history.asker_of(row).faculty_id,
-            history.program_of(row), fit, placed, unplaced if unplaced and unplaced.times else None, too_small,
-            revisions,
-        )  # fmt: skip
+            request=history.decided[row],
+            transaction_id=history.transaction_id(row),
+            faculty_id=history.asker_of(row).faculty_id,
+            program=history.program_of(row),
+            fit=requirements,
+            placements=room_placements,
+            unplaced=unplaced if unplaced and unplaced.times else None,
+            over_capacity=too_small,
+            revisions=revisions,
+        )
 
 
 def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:

@@ -29,12 +29,14 @@ class ExportedPlacements:
         self.relist(rooms, {})
 
     def relist(self, rooms: Sequence[_Body], renamed: Mapping[str, str]) -> None:
-        listed = {room["id"]: room["kind"] for room in rooms}
-        self._kinds = listed | {room: kind for room, kind in self._kinds.items() if room not in {*listed, *renamed}}
+        listed_kinds = {room["id"]: room["kind"] for room in rooms}
+        self._kinds = listed_kinds | {
+            room: kind for room, kind in self._kinds.items() if room not in {*listed_kinds, *renamed}
+        }
 
     def set_dates(self, body: _Body, allocations: Iterable[Allocation]) -> None:
-        pauses = [(pause["first"], pause["last"], pause["name"]) for pause in body["pauses"]]
-        calendar = self._calendar = TermCalendar.from_plain(body["first"], body["last"], pauses)
+        breaks = [(term_break["first"], term_break["last"], term_break["name"]) for term_break in body["pauses"]]
+        calendar = self._calendar = TermCalendar.from_plain(body["first"], body["last"], breaks)
         for allocation in allocations:
             allocation.placements = tuple(
                 RoomPlacement(room, when._replace(calendar=calendar)) for room, when in allocation.placements
@@ -52,24 +54,35 @@ class ExportedPlacements:
         ids = list(self._kinds)
         index = {room: position for position, room in enumerate(ids)}
         changes = tuple(
-            PlacementMoved(*_key(one), index.get(one["room"]), index.get(one["to"]), *_period(one), "as_lab" in one)
-            for one in body["changes"]
+            PlacementMoved(
+                *_key(change), index.get(change["room"]), index.get(change["to"]), *_period(change), "as_lab" in change
+            )
+            for change in body["changes"]
         )
         at = tuple(map(_period, body["at"])) if "at" in body else None
-        amendments = tuple(Amended(*_key(one), one["seats"], *_period(one)) for one in body.get("amendments", ()))
-        event = Corrected(0, changes, (), (), "", at, amendments)
-        for key, (fit, placements, _) in allocations_after(event, lambda key: _current(active[key], index)).items():
+        amendments = tuple(
+            Amended(*_key(amendment), amendment["seats"], *_period(amendment))
+            for amendment in body.get("amendments", ())
+        )
+        event = Corrected(number=0, changes=changes, closed=(), reopened=(), reason="", at=at, amendments=amendments)
+        for key, (requirements, placements, _) in allocations_after(
+            event, lambda key: _requirements_and_placements(active[key], index)
+        ).items():
             allocation = active[key]
-            allocation.hours, allocation.weeks = hour_texts(fit.hours) or (), week_texts(fit.weeks) or ()
-            as_labs = [ids[one.room] for one in placements if one.as_lab]
-            allocation.classrooms = [ids[one.room] for one in placements if not one.as_lab]
+            allocation.hours, allocation.weeks = (
+                hour_texts(requirements.hours) or (),
+                week_texts(requirements.weeks) or (),
+            )
+            as_labs = [ids[placement.room] for placement in placements if placement.as_lab]
+            allocation.classrooms = [ids[placement.room] for placement in placements if not placement.as_lab]
             allocation.labs = [room for room in as_labs if self._kinds[room] == LAB]
             allocation.mobile = [room for room in as_labs if self._kinds[room] != LAB]
-            is_split = any(one.times != Times.of(fit.times) for one in placements)
-            dated = (
-                RoomPlacement(ids[one.room], DatedTimes(one.times, fit.times, self._calendar)) for one in placements
+            is_split = any(placement.times != Times.of(requirements.times) for placement in placements)
+            room_placements = (
+                RoomPlacement(ids[placement.room], DatedTimes(placement.times, requirements.times, self._calendar))
+                for placement in placements
             )
-            allocation.placements, allocation.corrected = tuple(dated) if is_split else (), ts_us
+            allocation.placements, allocation.corrected = tuple(room_placements) if is_split else (), ts_us
 
 
 def _key(body: _Body) -> tuple[int, str]:
@@ -80,11 +93,11 @@ def _period(body: _Body) -> tuple[Hours, Weeks]:
     return hours_of(body.get("hours", ())), weeks_of(body.get("weeks", ()))
 
 
-def _current(allocation: Allocation, index: Mapping[str, int]) -> tuple[Requirements, Placements]:
-    fit = Requirements(hours=hours_of(allocation.hours), weeks=weeks_of(allocation.weeks))
-    split = {room: when.stored for room, when in allocation.placements}
+def _requirements_and_placements(allocation: Allocation, index: Mapping[str, int]) -> tuple[Requirements, Placements]:
+    requirements = Requirements(hours=hours_of(allocation.hours), weeks=weeks_of(allocation.weeks))
+    times_by_room = {room: when.stored for room, when in allocation.placements}
     rooms = sorted((*allocation.classrooms, *allocation.labs, *allocation.mobile), key=index.__getitem__)
-    whole = Times.of(fit.times)
-    return fit, tuple(
-        Placement(index[room], split.get(room, whole), room not in allocation.classrooms) for room in rooms
+    all_times = Times.of(requirements.times)
+    return requirements, tuple(
+        Placement(index[room], times_by_room.get(room, all_times), room not in allocation.classrooms) for room in rooms
     )

@@ -26,7 +26,7 @@ class Schedule(NamedTuple):
     @property
     def is_split(self) -> bool:
         """Whether it has any room for only some of its meetings."""
-        return not all(one.when.is_whole for one in self.placements)
+        return not all(placement.when.is_whole for placement in self.placements)
 
 
 class DatedMove(NamedTuple):
@@ -72,12 +72,14 @@ class ClosureUpdate(NamedTuple):
 def schedule_of(history: RequestHistory, request: int, seq: int | None = None) -> Schedule:
     """Return a request's schedule after event `seq`, by default the latest. An ended request keeps its last rooms."""
     row, seq = _row(history, request), history.seq if seq is None else seq
-    details = history.wish_at(row, seq)
-    term, hours = history.terms[details.term], (details.fit or ANY).times
+    parameters = history.wish_at(row, seq)
+    term, hours = history.terms[parameters.term], (parameters.fit or ANY).times
     calendar, placements = term.calendar_at(seq), history.placements(row, seq)
-    placed = [RoomPlacement(term.catalog.ids[room], DatedTimes(at, hours, calendar)) for room, at, _ in placements]
+    room_placements = [
+        RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements
+    ]
     unplaced = DatedTimes(unplaced_times(placements, hours) if row in history.versions else NEVER, hours, calendar)
-    return Schedule(DatedTimes(Times.of(hours), hours, calendar), placed, unplaced if unplaced.times else None)
+    return Schedule(DatedTimes(Times.of(hours), hours, calendar), room_placements, unplaced if unplaced.times else None)
 
 
 def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
@@ -88,9 +90,11 @@ def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
 
 def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
     """Return the effect of event `seq` on each request that it moved or amended, in the order of its moves."""
-    moved = [move.row for move in history.moves if move.seq == seq]
-    revised = [row for row, versions in history.versions.items() if any(one.seq == seq for one in versions[1:])]
-    return [_revision(history, row, seq) for row in dict.fromkeys((*moved, *revised))]
+    moved_rows = [move.row for move in history.moves if move.seq == seq]
+    revised_rows = [
+        row for row, versions in history.versions.items() if any(version.seq == seq for version in versions[1:])
+    ]
+    return [_revision(history, row, seq) for row in dict.fromkeys((*moved_rows, *revised_rows))]
 
 
 def bookings_of(
@@ -100,15 +104,19 @@ def bookings_of(
 
     `rooms` limits the result to these rooms.
     """
-    found = history.terms[term]
-    seq = found.last_seq or history.seq
-    calendar, bookings = found.calendar_at(seq), defaultdict[str, list[Booking]](list)
-    for position, row, _, _ in history.holders(found, seq, rooms):
-        hours, room = history.hours(row), found.catalog.rooms[position]
+    term_history = history.terms[term]
+    seq = term_history.last_seq or history.seq
+    calendar, bookings = term_history.calendar_at(seq), defaultdict[str, list[Booking]](list)
+    for position, row, _, _ in history.holders(term_history, seq, rooms):
+        hours, room = history.hours(row), term_history.catalog.rooms[position]
         times = history.placed_times(row, position, seq) if row in history.versions else Times.of(hours)
-        for single in room.parts or (room.id,):
-            bookings[single].append(Booking(history.decided[row], DatedTimes(times, hours, calendar)))
-    return {room: sorted(own, key=weekly_order) for room, own in bookings.items() if rooms is None or room in rooms}
+        for single_room in room.parts or (room.id,):
+            bookings[single_room].append(Booking(history.decided[row], DatedTimes(times, hours, calendar)))
+    return {
+        room: sorted(room_bookings, key=weekly_order)
+        for room, room_bookings in bookings.items()
+        if rooms is None or room in rooms
+    }
 
 
 def weekly_order(booking: Booking) -> tuple[object, ...]:
@@ -118,18 +126,20 @@ def weekly_order(booking: Booking) -> tuple[object, ...]:
 def limited_closures(history: RequestHistory, term: str, seq: int | None = None) -> Mapping[str, RoomClosure]:
     """Return the closures that cover only some dates or hours, by room. A term that is not open has none."""
     closures = PlacementQuery(history, term, seq).closures() if term in history.terms else ()
-    return {one.room: one for one in closures if one.when.stored != ALWAYS}
+    return {closure.room: closure for closure in closures if closure.when.stored != ALWAYS}
 
 
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:
     """Yield what event `seq` closed and reopened."""
-    found = history.terms[term]
-    before, after = found.closures_at(seq - 1), found.closures_at(seq)
+    term_history = history.terms[term]
+    before, after = term_history.closures_at(seq - 1), term_history.closures_at(seq)
     for room in sorted(before.keys() | after.keys()):
-        old, new = before.get(room, NEVER), after.get(room, NEVER)
-        for closes, times in ((True, new - old), (False, old - new)):
+        old_times, new_times = before.get(room, NEVER), after.get(room, NEVER)
+        for closes, times in ((True, new_times - old_times), (False, old_times - new_times)):
             if times:
-                yield ClosureUpdate(found.catalog.ids[room], closes, DatedTimes(times, (), found.calendar_at(seq)))
+                yield ClosureUpdate(
+                    term_history.catalog.ids[room], closes, DatedTimes(times, (), term_history.calendar_at(seq))
+                )
 
 
 def _row(history: RequestHistory, request: int) -> int:
@@ -143,17 +153,35 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
     note, request = history.note(seq), history.decided[row]
     assert note is not None, "a correction is stored as a note"
     ids = history.terms[history.wish_of(row).term].catalog.ids
-    earlier, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
-    old, new = ({room: when.stored for room, when in one.placements} for one in (earlier, result))
+    previous_schedule, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
+    old_times, new_times = (
+        {room: when.stored for room, when in schedule.placements} for schedule in (previous_schedule, result)
+    )
     moves = []
     for move in (move for move in history.moves if move[:2] == (seq, row)):
         room, to = "" if move.room is None else ids[move.room], None if move.to is None else ids[move.to]
-        left = old.get(room, NEVER) - new.get(room, NEVER)
-        gained = new.get(to or "", NEVER) - old.get(to or "", NEVER)
+        vacated_times = old_times.get(room, NEVER) - new_times.get(room, NEVER)
+        gained_times = new_times.get(to or "", NEVER) - old_times.get(to or "", NEVER)
         if to is None:  # other moves may have taken it from this room to another at some times
-            left = left - union(times - old.get(other, NEVER) for other, times in new.items()) or left
+            vacated_times = (
+                vacated_times - union(times - old_times.get(other, NEVER) for other, times in new_times.items())
+                or vacated_times
+            )
         # If the meeting times changed too, the times that it left and gained differ.
-        times = gained if earlier.when != result.when else left & gained
-        moves.append(DatedMove(room, to, result.when._replace(stored=times or gained or left or result.when.stored)))
-    before, after = (history.wish_at(row, at).fit or ANY for at in (seq - 1, seq))
-    return Revision(request, seq, history.ts_us(seq), dict(note.body)["reason"], moves, before, after, result)
+        times = gained_times if previous_schedule.when != result.when else vacated_times & gained_times
+        moves.append(
+            DatedMove(
+                room, to, result.when._replace(stored=times or gained_times or vacated_times or result.when.stored)
+            )
+        )
+    before, after = (history.wish_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq))
+    return Revision(
+        request=request,
+        seq=seq,
+        ts_us=history.ts_us(seq),
+        reason=dict(note.body)["reason"],
+        moves=moves,
+        before=before,
+        after=after,
+        result=result,
+    )

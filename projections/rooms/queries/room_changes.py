@@ -32,9 +32,9 @@ class RoomChanges:
         return {room for room in (changed_seq if among is None else among) if changed_seq.get(room, 0) > seq}
 
     def _read_new_events(self) -> None:
-        history, first = self._history, self._read_seq
+        history, previous_seq = self._history, self._read_seq
         self._read_seq = history.seq
-        rows = self._last_events_after(first)
+        rows = self._last_events_after(previous_seq)
         if rows is None:
             self._complete_after_seq = history.seq
             self._changed_seq.clear()
@@ -43,8 +43,8 @@ class RoomChanges:
             term = history.terms[history.wish_of(row).term]
             changed_seq = self._changed_seq.setdefault(term.name, {})
             for placement in history.placements(row, seq):
-                given = term.catalog.rooms[placement.room]
-                for room in given.parts or (given.id,):
+                assigned_room = term.catalog.rooms[placement.room]
+                for room in assigned_room.parts or (assigned_room.id,):
                     changed_seq[room] = max(seq, changed_seq.get(room, 0))
 
     def _last_events_after(self, seq: int) -> dict[int, int] | None:

@@ -19,10 +19,10 @@ def room_states(history: RequestHistory, term: str, seq: int, hours: Hours = ())
 
     A joined room has the state of its first part that is not free, if any.
     """
-    single = {state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours)}
+    single_room_states = {state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours)}
     states = []
     for room in history.terms[term].catalog_at(seq).offered:
-        parts = [single[part] for part in room.parts or (room.id,)]
+        parts = [single_room_states[part] for part in room.parts or (room.id,)]
         states.append(next((state for state in parts if state.state != FREE), parts[0])._replace(room=room))
     return states
 

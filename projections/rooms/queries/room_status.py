@@ -92,7 +92,7 @@ class RoomStatusQuery:
     """Room status queries on a `RequestHistory`. Methods report the state after event `seq`, by default the newest."""
 
     def __init__(self, chronicle: RequestHistory) -> None:
-        self._chronicle = chronicle
+        self._history = chronicle
         self._rooms = lru_cache(_CACHED_MAX)(self._compute_rooms)
         self.changes = RoomChanges(chronicle)
         self._latest: tuple[tuple[str, Hours], int, Mapping[str, RoomState]] | None = None
@@ -101,8 +101,7 @@ class RoomStatusQuery:
     def terms(self) -> Sequence[TermSpan]:
         """Return all terms, including closed ones, in opening order."""
         return [
-            TermSpan(term.name, term.catalog, term.opened_seq, term.closed_seq)
-            for term in self._chronicle.terms.values()
+            TermSpan(term.name, term.catalog, term.opened_seq, term.closed_seq) for term in self._history.terms.values()
         ]
 
     def rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
@@ -113,37 +112,37 @@ class RoomStatusQuery:
         closed at any of them. Raise KeyError for an unknown term.
         """
         # The state after an event never changes, but an event beyond the newest may still arrive.
-        return list(self._rooms(term, self._chronicle.seq if seq is None else min(seq, self._chronicle.seq), hours))
+        return list(self._rooms(term, self._history.seq if seq is None else min(seq, self._history.seq), hours))
 
     def _compute_rooms(self, term: str, seq: int, hours: Hours) -> Sequence[RoomState]:
-        found = self._chronicle.terms[term]
-        if seq < found.opened_seq:
+        term_history = self._history.terms[term]
+        if seq < term_history.opened_seq:
             return []
-        catalog = found.catalog_at(seq)
-        if found.closed_seq is not None and seq >= found.closed_seq:
+        catalog = term_history.catalog_at(seq)
+        if term_history.closed_seq is not None and seq >= term_history.closed_seq:
             return list(_all_in_state(catalog, CLOSED).values())
         rooms = dict(_all_in_state(catalog, FREE))
-        for position in positions_in(found.closed_during(seq, hours)):
-            is_closed = hours or found.closed_at(seq) >> position & 1
+        for position in positions_in(term_history.closed_during(seq, hours)):
+            is_closed = hours or term_history.closed_at(seq) >> position & 1
             rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], CLOSED if is_closed else SHARED)
-        changed = None
+        changed_rooms = None
         if self._latest is not None and self._latest[0] == (term, hours):
-            _, latest_seq, latest = self._latest
-            if (changed := self.changes.since(min(seq, latest_seq), term)) is not None:
-                rooms = {**latest, **{room: rooms[room] for room in changed}}
-        rooms.update(self._occupied(found, seq, hours, changed))
+            _, latest_seq, latest_rooms = self._latest
+            if (changed_rooms := self.changes.since(min(seq, latest_seq), term)) is not None:
+                rooms = {**latest_rooms, **{room: rooms[room] for room in changed_rooms}}
+        rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms))
         self._latest = (term, hours), seq, rooms
         return list(rooms.values())
 
-    def _occupied(
+    def _occupied_rooms(
         self, term: TermRoomHistory, seq: int, hours: Hours, among: Set[str] | None
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those `among` the given ones."""
-        history, catalog = self._chronicle, term.catalog_at(seq)
+        history, catalog = self._history, term.catalog_at(seq)
         shared, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
-            given = catalog.rooms[position]
-            rooms = given.parts or (given.id,)
+            assigned_room = catalog.rooms[position]
+            rooms = assigned_room.parts or (assigned_room.id,)
             if among is not None and among.isdisjoint(rooms):
                 continue
             # The newest conflicting occupant determines the state.
@@ -152,10 +151,10 @@ class RoomStatusQuery:
                     break
             else:
                 continue
-            _, row, waits, mobile = holder = history.holder(position, mark, seq)
+            _, row, is_pending, mobile = holder = history.holder(position, mark, seq)
             is_shared = not hours and history.occupied_hours(holder, seq) != ((),)
             for room in (room for room in rooms if among is None or room in among):
-                state = RoomState(shared[room].room, HELD if waits else TAKEN, history.decided[row], mobile)
+                state = RoomState(shared[room].room, HELD if is_pending else TAKEN, history.decided[row], mobile)
                 yield room, shared[room] if is_shared else state
 
     def tenants(
@@ -166,20 +165,27 @@ class RoomStatusQuery:
         Occupying a joined (combined) room occupies its parts. A request that has a room for only some of its meetings
         may have several entries, with the weeks in which it does. Raise KeyError for an unknown term.
         """
-        history, found = self._chronicle, self._chronicle.terms[term]
-        tenants: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
+        history, term_history = self._history, self._history.terms[term]
+        occupants_by_room: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
         seq = history.seq if seq is None else seq
-        catalog = found.catalog_at(seq)
-        for holder in history.holders(found, seq, rooms):
-            given = catalog.rooms[holder.position]
+        catalog = term_history.catalog_at(seq)
+        for holder in history.holders(term_history, seq, rooms):
+            assigned_room = catalog.rooms[holder.position]
             for hours in history.occupied_hours(holder, seq):
-                for room in given.parts or (given.id,):
-                    tenants[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
-        return {room: sorted(occupants) for room, occupants in tenants.items() if rooms is None or room in rooms}
+                for room in assigned_room.parts or (assigned_room.id,):
+                    occupants_by_room[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
+        return {
+            room: sorted(occupants) for room, occupants in occupants_by_room.items() if rooms is None or room in rooms
+        }
 
     def groups(self, term: str) -> Collection[int]:
         """Return the numbers of a term's confirmed requests with meeting times. Raise KeyError for an unknown term."""
-        return {one.request for those in self.tenants(term).values() for one in those if one.hours and not one.waits}
+        return {
+            occupant.request
+            for occupants in self.tenants(term).values()
+            for occupant in occupants
+            if occupant.hours and not occupant.waits
+        }
 
     def counts(self, term: str, seq: int | None = None) -> Mapping[str, RoomCounts]:
         """Count a term's classrooms and labs by state, without joined rooms. Raise KeyError for an unknown term."""
@@ -196,23 +202,27 @@ class RoomStatusQuery:
 
     def closing(self, term: str, room: str) -> int | None:
         """Return the event that closed a room, or None if it is not closed. Raise KeyError for an unknown term."""
-        found = self._chronicle.terms[term]
-        return found.closed_since(found.catalog.ids.index(room)) if room in found.catalog.ids else None
+        term_history = self._history.terms[term]
+        return (
+            term_history.closed_since(term_history.catalog.ids.index(room))
+            if room in term_history.catalog.ids
+            else None
+        )
 
     def history(self, room: str) -> Sequence[RoomAssignment]:
         """Return every request that was assigned this room, a part of it or a joined room containing it, in log order.
 
         The room may be named by a former name.
         """
-        history, found = self._chronicle, set[tuple[int, RoomAssignment]]()
+        history, assignments = self._history, set[tuple[int, RoomAssignment]]()
         for term in history.terms.values():
-            if (wanted := term.position_of(room)) is None:
+            if (room_position := term.position_of(room)) is None:
                 continue
             for position, bits in enumerate(term.catalog.bits):
-                if bits & term.catalog.bits[wanted]:
-                    given = [(history.decided[mark // 2], mark) for mark in term.given.get(position, ())]
-                    found |= {
+                if bits & term.catalog.bits[room_position]:
+                    proposals = [(history.decided[mark // 2], mark) for mark in term.given.get(position, ())]
+                    assignments |= {
                         (seq, RoomAssignment(term.name, history.decided[mark // 2], bool(mark % 2)))
-                        for seq, mark in (*given, *term.marks(position))
+                        for seq, mark in (*proposals, *term.marks(position))
                     }
-        return [tenure for _, tenure in sorted(found)]
+        return [assignment for _, assignment in sorted(assignments)]

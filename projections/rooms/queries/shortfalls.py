@@ -76,28 +76,38 @@ def shortfall_of(history: RequestHistory, number: int, reason: ResultExplanation
     row = history.row_of(number)
     if row is None:
         raise KeyError(number)
-    details = history.wish_at(row, number)
-    term = history.terms[details.term]
-    catalog, fit, faculty_id = term.catalog_at(number), details.fit or ANY, history.asker_of(row).faculty_id
-    suitable = suited(catalog, fit) & catalog.open_to(faculty_id) & (-1 if details.labs else ~index_of(catalog).labs)
+    parameters = history.wish_at(row, number)
+    term = history.terms[parameters.term]
+    catalog, requirements, faculty_id = term.catalog_at(number), parameters.fit or ANY, history.asker_of(row).faculty_id
+    suitable = (
+        suited(catalog, requirements)
+        & catalog.open_to(faculty_id)
+        & (-1 if parameters.labs else ~index_of(catalog).labs)
+    )
     groups = []
     if reason.missing:
-        then = _Occupancy(history, details.term, number - 1, number)
-        occupied = suitable & ~available(catalog, then.free(faculty_id, fit.times), fit)
-        holders = list(then.conflicting(fit.times, catalog.mask(positions_in(occupied))))
-        taken, _ = taken_for(history, catalog, holders, details, occupied, len(catalog.rooms), seq=number - 1)
+        occupancy = _Occupancy(history, parameters.term, number - 1, number)
+        occupied = suitable & ~available(catalog, occupancy.free(faculty_id, requirements.times), requirements)
+        holders = list(occupancy.conflicting(requirements.times, catalog.mask(positions_in(occupied))))
+        unavailable_rooms, _ = taken_for(
+            history, catalog, holders, parameters, occupied, len(catalog.rooms), seq=number - 1
+        )
         seats = {room.id: room.seats for room in catalog.rooms}
-        groups = [BlockedRooms(rooms, [seats[room] for room in rooms], by) for rooms, by in taken]
+        groups = [
+            BlockedRooms(rooms, [seats[room] for room in rooms], blockers) for rooms, blockers in unavailable_rooms
+        ]
         groups.sort(key=lambda group: len(group.by))
-    space = catalog.mask(positions_in(suitable))
-    rivals = () if fit.hours else history.holders(term, number - 1)
-    holding = {history.decided[holder.row] for holder in rivals if catalog.bits[holder.position] & space}
-    can_be_helped = reason.code == NOT_ENOUGH and term.closed_seq is None
+    suitable_space = catalog.mask(positions_in(suitable))
+    occupants = () if requirements.hours else history.holders(term, number - 1)
+    competing_requests = {
+        history.decided[holder.row] for holder in occupants if catalog.bits[holder.position] & suitable_space
+    }
+    has_remedies = reason.code == NOT_ENOUGH and term.closed_seq is None
     return Shortfall(
         blocked=groups[:ROWS_MAX],
         more_blocked=sum(len(group.rooms) for group in groups[ROWS_MAX:]),
-        competitors=() if fit.hours else [other for other in reason.others if other in holding],
-        remedies=list(_Remedies(history, row).each()) if can_be_helped else (),
+        competitors=() if requirements.hours else [other for other in reason.others if other in competing_requests],
+        remedies=list(_Remedies(history, row).find_all()) if has_remedies else (),
     )
 
 
@@ -118,82 +128,97 @@ class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
     def __init__(self, history: RequestHistory, row: int) -> None:
-        self._history, self._row, self._asked = history, row, history.wish_of(row)
-        self._faculty_id, self._fit = history.asker_of(row).faculty_id, self._asked.fit or ANY
-        self._now = _Occupancy(history, self._asked.term, history.seq, history.seq)
-        self._catalog = self._now.catalog
-        self._free = self._now.free(self._faculty_id, self._fit.times)
+        self._history, self._row, self._parameters = history, row, history.wish_of(row)
+        self._faculty_id, self._requirements = history.asker_of(row).faculty_id, self._parameters.fit or ANY
+        self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
+        self._catalog = self._occupancy.catalog
+        self._free = self._occupancy.free(self._faculty_id, self._requirements.times)
 
-    def each(self) -> Iterator[Remedy]:
+    def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
-        fit = self._fit
+        requirements = self._requirements
         if self._was_served_later():
             return
-        if rooms := self._rooms(fit, self._free):
+        if rooms := self._choose_rooms(requirements, self._free):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
             return
-        if self._asked.classrooms + self._asked.labs == 1:
+        if self._parameters.classrooms + self._parameters.labs == 1:
             yield from self._moves()
-        if fit.hours:
-            used = dict.fromkeys(self._history.hours(group.example.row) for group in self._now.groups)
-            for hours, _ in TeachingHours((fit.hours, *used)).other_times(fit, self._room_at):
-                rooms = self._rooms(fit, self._now.free(self._faculty_id, hours))
+        if requirements.hours:
+            hours_in_use = dict.fromkeys(self._history.hours(group.example.row) for group in self._occupancy.groups)
+            for hours, _ in TeachingHours((requirements.hours, *hours_in_use)).other_times(requirements, self._room_at):
+                rooms = self._choose_rooms(requirements, self._occupancy.free(self._faculty_id, hours))
                 yield Remedy(RemedyKind.OTHER_TIME, rooms, hours=hours)
         for seats in reversed(index_of(self._catalog).seats):
-            if 0 < seats < fit.seats and (rooms := self._rooms(fit._replace(seats=seats), self._free)):
+            if 0 < seats < requirements.seats and (
+                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free)
+            ):
                 yield Remedy(RemedyKind.FEWER_SEATS, rooms, seats=seats)
                 break
-        for need in fit.needs:
-            if rooms := self._rooms(fit._replace(needs=tuple(one for one in fit.needs if one != need)), self._free):
+        for need in requirements.needs:
+            if rooms := self._choose_rooms(
+                requirements._replace(
+                    needs=tuple(other_need for other_need in requirements.needs if other_need != need)
+                ),
+                self._free,
+            ):
                 yield Remedy(RemedyKind.WITHOUT_FEATURE, rooms, feature=need)
-        if rooms := self._rooms(fit, self._free, partial=True):
+        if rooms := self._choose_rooms(requirements, self._free, partial=True):
             yield Remedy(RemedyKind.FEWER_ROOMS, rooms)
 
     def _was_served_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
-        history, asker = self._history, self._history.asker_of(self._row)
-        askers = {number for number, other in enumerate(history.askers.values) if other[:2] == asker[:2]}
-        later = (row for row in range(self._row + 1, len(history.asker)) if history.asker[row] in askers)
+        history, requester = self._history, self._history.asker_of(self._row)
+        requester_indexes = {number for number, other in enumerate(history.askers.values) if other[:2] == requester[:2]}
+        later_rows = (
+            row for row in range(self._row + 1, len(history.asker)) if history.asker[row] in requester_indexes
+        )
         return any(
-            history.wish_of(row).term == self._asked.term and (history.wish_of(row).fit or ANY).group == self._fit.group
-            for row in later if not history.ended[row] and history.placements(row, history.seq)
-        )  # fmt: skip
+            history.wish_of(row).term == self._parameters.term
+            and (history.wish_of(row).fit or ANY).group == self._requirements.group
+            for row in later_rows
+            if not history.ended[row] and history.placements(row, history.seq)
+        )
 
-    def _rooms(self, fit: Requirements, free: int, *, partial: bool = False) -> Sequence[str]:
-        return self._names(best_fit(self._catalog, free, self._asked.classrooms, self._asked.labs, partial, fit))
+    def _choose_rooms(self, requirements: Requirements, free: int, *, partial: bool = False) -> Sequence[str]:
+        return self._names(
+            best_fit(self._catalog, free, self._parameters.classrooms, self._parameters.labs, partial, requirements)
+        )
 
-    def _room_at(self, fit: Requirements) -> str | None:
-        return next(iter(self._rooms(fit, self._now.free(self._faculty_id, fit.times))), None)
+    def _room_at(self, requirements: Requirements) -> str | None:
+        return next(
+            iter(self._choose_rooms(requirements, self._occupancy.free(self._faculty_id, requirements.times))), None
+        )
 
-    def _names(self, chosen: RoomSelection | None) -> Sequence[str]:
-        return [self._catalog.ids[position] for rooms in chosen or () for position in rooms]
+    def _names(self, selection: RoomSelection | None) -> Sequence[str]:
+        return [self._catalog.ids[position] for rooms in selection or () for position in rooms]
 
     def _moves(self) -> Iterator[Remedy]:
         """Yield moves of one confirmed allocation to a free room, after which the request fits into its old room."""
         catalog, history = self._catalog, self._history
-        meeting = list(self._now.conflicting(self._fit.times))
-        once = shared = 0
-        for holder in meeting:
-            shared |= once & catalog.bits[holder.position]
-            once |= catalog.bits[holder.position]
-        left = MOVES_MAX
-        for holder in sorted(meeting, key=lambda holder: catalog.rooms[holder.position].seats):
-            vacated = catalog.bits[holder.position] & ~shared & catalog.open_to(self._faculty_id)
-            if holder.waits or not available(catalog, self._free | vacated, self._fit) & ~self._free:
+        conflicting_occupants = list(self._occupancy.conflicting(self._requirements.times))
+        occupied_rooms = shared_rooms = 0
+        for holder in conflicting_occupants:
+            shared_rooms |= occupied_rooms & catalog.bits[holder.position]
+            occupied_rooms |= catalog.bits[holder.position]
+        moves_left = MOVES_MAX
+        for holder in sorted(conflicting_occupants, key=lambda holder: catalog.rooms[holder.position].seats):
+            vacated = catalog.bits[holder.position] & ~shared_rooms & catalog.open_to(self._faculty_id)
+            if holder.waits or not available(catalog, self._free | vacated, self._requirements) & ~self._free:
                 continue
-            rooms = self._rooms(self._fit, self._free | vacated)
+            rooms = self._choose_rooms(self._requirements, self._free | vacated)
             if rooms and (to := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
                 group = (history.wish_of(holder.row).fit or ANY).group
                 name = f"{history.program_of(holder.row)} {group}".rstrip()
                 yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=to[0])
-                if not (left := left - 1):
+                if not (moves_left := moves_left - 1):
                     return
 
     def _other_room(self, holder: OccupiedRoom, needed: int) -> Sequence[str]:
         """Return the room, if any, that a correction would choose for an occupant, other than the `needed` ones."""
-        room, fit = self._catalog.rooms[holder.position], self._history.wish_of(holder.row).fit or ANY
-        if not (fit.seats or fit.needs or fit.wishes):
-            fit = fit._replace(seats=room.seats)
-        free = self._now.free(self._history.asker_of(holder.row).faculty_id, fit.times) & ~needed
+        room, requirements = self._catalog.rooms[holder.position], self._history.wish_of(holder.row).fit or ANY
+        if not (requirements.seats or requirements.needs or requirements.wishes):
+            requirements = requirements._replace(seats=room.seats)
+        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, requirements.times) & ~needed
         labs = int(room.kind == LAB or holder.mobile)
-        return self._names(best_fit(self._catalog, free, 1 - labs, labs, False, fit))
+        return self._names(best_fit(self._catalog, free, 1 - labs, labs, False, requirements))

@@ -68,66 +68,74 @@ def week_of(
     The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
     state. Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
     """
-    found = chronicle.terms[term]
+    term_history = chronicle.terms[term]
     if seq is None:
-        seq = found.last_seq
+        seq = term_history.last_seq
     rooms = {
-        one.id: one for one in (found.catalog if seq is None else found.catalog_at(seq)).single
-        if building in (None, one.building) and room in (None, one.id)
-    }  # fmt: skip
+        candidate.id: candidate
+        for candidate in (term_history.catalog if seq is None else term_history.catalog_at(seq)).single
+        if building in (None, candidate.building) and room in (None, candidate.id)
+    }
     requests = None if program is None else _program_requests(chronicle, term, program)
-    used = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, found, requests, seq)
-    tenants = RoomStatusQuery(chronicle).tenants(term, seq, used)
+    used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
+    occupants = RoomStatusQuery(chronicle).tenants(term, seq, used_rooms)
     return sorted(
         (
-            meeting for one in tenants for tenant in tenants[one] if requests is None or tenant.request in requests
-            for meeting in _meetings(chronicle, rooms[one], tenant, chronicle.seq if seq is None else seq)
+            meeting
+            for room_id in occupants
+            for occupant in occupants[room_id]
+            if requests is None or occupant.request in requests
+            for meeting in _meetings(chronicle, rooms[room_id], occupant, chronicle.seq if seq is None else seq)
         ),
         key=_sort_key,
-    )  # fmt: skip
+    )
 
 
 def _program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
     ids = {key for key, name in history.programs.items() if name == program}
-    askers = {number for number, asker in enumerate(history.askers.values) if asker[:2] in ids}
-    listed = {
-        number for number, wish in enumerate(history.wishes.values)
-        if wish.fit and wish.fit.also and is_listed_under(program, wish.fit.also)
+    requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
+    cross_listed_indexes = {
+        number for number, parameters in enumerate(history.wishes.values)
+        if parameters.fit and parameters.fit.also and is_listed_under(program, parameters.fit.also)
     }  # fmt: skip
     return {
-        number for number, asker, wish in zip(history.decided, history.asker, history.wish, strict=True)
-        if (asker in askers or wish in listed) and history.wishes.values[wish].term == term
-    }  # fmt: skip
+        number
+        for number, requester_index, parameters_index in zip(history.decided, history.asker, history.wish, strict=True)
+        if (requester_index in requester_indexes or parameters_index in cross_listed_indexes)
+        and history.wishes.values[parameters_index].term == term
+    }
 
 
 def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable[int], seq: int | None) -> set[str]:
     """Return the single rooms of these requests after event `seq`, whether or not the requests have ended."""
     rows = (history.rows_until(number) - 1 for number in requests)
     seq = history.seq if seq is None else seq
-    placements = (one for row in rows if history.decided[row] <= seq for one in history.placements(row, seq))
-    rooms = (term.catalog_at(seq).rooms[one.room] for one in placements)
-    return {single for room in rooms for single in room.parts or (room.id,)}
+    placements = (
+        placement for row in rows if history.decided[row] <= seq for placement in history.placements(row, seq)
+    )
+    rooms = (term.catalog_at(seq).rooms[placement.room] for placement in placements)
+    return {single_room for room in rooms for single_room in room.parts or (room.id,)}
 
 
 def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> DatedTimes:
     """Return the dates on which a meeting of `week_of` is in its room. They are whole if that is every week."""
-    details = _details(history, meeting, seq)
-    calendar = history.terms[details.term].calendar_at(history.seq if seq is None else seq)
+    parameters = _request_parameters(history, meeting, seq)
+    calendar = history.terms[parameters.term].calendar_at(history.seq if seq is None else seq)
     if meeting.day is None:
         return DatedTimes(ALWAYS, (), calendar)
     start = meeting.day * SLOTS_A_DAY + meeting.start // SLOT_MINUTES
     hours = start, start + meeting.minutes // SLOT_MINUTES
-    every_week = hours if is_weekly((details.fit or ANY).times) else in_weeks(hours, ALL_WEEKS)
+    every_week = hours if is_weekly((parameters.fit or ANY).times) else in_weeks(hours, ALL_WEEKS)
     return DatedTimes(Times.of(in_weeks(hours, meeting.weeks)), every_week, calendar)
 
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:
     """Return the names of the sections that are cross-listed with a meeting's section."""
-    return (_details(history, meeting).fit or ANY).also
+    return (_request_parameters(history, meeting).fit or ANY).also
 
 
-def _details(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> RequestParameters:
+def _request_parameters(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> RequestParameters:
     row = history.row_of(meeting.request)
     assert row is not None, "every meeting belongs to a request"
     return history.wish_of(row) if seq is None else history.wish_at(row, seq)
@@ -147,21 +155,25 @@ class TimetableExtent(NamedTuple):
 
 def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
-    wishes = chronicle.wishes.values
+    all_parameters = chronicle.wishes.values
     active = set(compress(chronicle.wish, chronicle.result.translate(_IS_ACTIVE)))
-    every = {wish.fit.hours for wish in map(wishes.__getitem__, active) if wish.term == term and wish.fit}
-    found = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in every for start, end in meetings(hours)]
-    if not found:
+    distinct_hours = {
+        parameters.fit.hours
+        for parameters in map(all_parameters.__getitem__, active)
+        if parameters.term == term and parameters.fit
+    }
+    spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
+    if not spans:
         return None
-    first, last = min(start for _, start, _ in found), max(start + length for _, start, length in found)
-    return TimetableExtent(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in found))
+    first, last = min(start for _, start, _ in spans), max(start + length for _, start, length in spans)
+    return TimetableExtent(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in spans))
 
 
 def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
     rows = list(_active_rows(chronicle, term))
-    further = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
-    return sorted({chronicle.program_of(row) for row in rows} | further, key=in_order)
+    cross_listed_courses = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
+    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=in_order)
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:
@@ -174,25 +186,34 @@ def _course_names(sections: Sequence[str]) -> set[str]:
     return {name.rpartition(" ")[0] or name for name in sections}
 
 
-def _active_rows(chronicle: RequestHistory, term: str) -> Iterator[int]:
+def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
     """Return the row indexes of the requests that have rooms in a term, or had them when it was closed."""
-    active = compress(range(len(chronicle.result)), chronicle.result.translate(_IS_ACTIVE))
-    return (row for row in active if chronicle.wish_of(row).term == term)
+    active = compress(range(len(history.result)), history.result.translate(_IS_ACTIVE))
+    return (row for row in active if history.wish_of(row).term == term)
 
 
-def _meetings(chronicle: RequestHistory, room: Room, tenant: RoomOccupant, seq: int) -> Iterator[Meeting]:
-    row = chronicle.row_of(tenant.request)
+def _meetings(history: RequestHistory, room: Room, occupant: RoomOccupant, seq: int) -> Iterator[Meeting]:
+    row = history.row_of(occupant.request)
     assert row is not None, "every occupied room belongs to a request"
-    fit, faculty = chronicle.wish_at(row, seq).fit or ANY, chronicle.faculties[chronicle.asker_of(row).faculty_id]
-    weeks = weeks_in(tenant.hours)
-    about = room, chronicle.program_of(row), fit.group, fit.seats, faculty, tenant.request, tenant.waits, weeks
-    if not tenant.hours:
-        yield Meeting(None, 0, DAY_MINUTES, *about)
+    requirements, faculty = history.wish_at(row, seq).fit or ANY, history.faculties[history.asker_of(row).faculty_id]
+    weeks = weeks_in(occupant.hours)
+    shared_fields = (
+        room,
+        history.program_of(row),
+        requirements.group,
+        requirements.seats,
+        faculty,
+        occupant.request,
+        occupant.waits,
+        weeks,
+    )
+    if not occupant.hours:
+        yield Meeting(None, 0, DAY_MINUTES, *shared_fields)
     # The hours of a placement join meetings that follow each other without a gap.
-    own = [meeting for meeting in meetings(fit.hours) if do_meet(meeting, tenant.hours)]
-    for start, end in own or meetings(tenant.hours):
+    matching_meetings = [meeting for meeting in meetings(requirements.hours) if do_meet(meeting, occupant.hours)]
+    for start, end in matching_meetings or meetings(occupant.hours):
         day, first = divmod(start, SLOTS_A_DAY)
-        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *about)
+        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *shared_fields)
 
 
 def _sort_key(meeting: Meeting) -> tuple[object, ...]:

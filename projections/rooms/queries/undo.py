@@ -50,31 +50,33 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     term = history.terms[dict(note.body)["term"]]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
-    rows = [row for row, versions in history.versions.items() if any(one.seq == seq for one in versions)]
+    rows = [row for row, versions in history.versions.items() if any(version.seq == seq for version in versions)]
     reversals = {row: _reversal(history, seq, row) for row in rows}
-    now, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
+    current_closures, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
     closures = {
-        room: now.get(room, NEVER) | scope if closes else now.get(room, NEVER) - scope
+        room: current_closures.get(room, NEVER) | scope if closes else current_closures.get(room, NEVER) - scope
         for room, (closes, scope) in scopes.items()
     }
     _check_positions(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
-    changes = tuple(change for row, one in reversals.items() for change in _changes(history, term.catalog, row, one))
-    amendments = tuple(one.amendment for one in reversals.values() if one.amendment is not None)
-    named = [(term.catalog.ids[room], closes, scope) for room, (closes, scope) in scopes.items()]
+    changes = tuple(
+        change for row, reversal in reversals.items() for change in _changes(history, term.catalog, row, reversal)
+    )
+    amendments = tuple(reversal.amendment for reversal in reversals.values() if reversal.amendment is not None)
+    named_closures = [(term.catalog.ids[room], closes, scope) for room, (closes, scope) in scopes.items()]
     command = CorrectPlacements(
         transaction_id, term.name, actor, reason,
-        closes=tuple(room for room, closes, scope in named if closes and scope == ALWAYS),
-        reopens=tuple(room for room, closes, scope in named if not closes and scope == ALWAYS),
+        closes=tuple(room for room, closes, scope in named_closures if closes and scope == ALWAYS),
+        reopens=tuple(room for room, closes, scope in named_closures if not closes and scope == ALWAYS),
         changes=changes, amendments=amendments, exact=bool(amendments),
         closures=tuple(
             RoomPeriod(room, closes, *period)
-            for room, closes, scope in named if scope != ALWAYS for period in scope.periods()
+            for room, closes, scope in named_closures if scope != ALWAYS for period in scope.periods()
         ),
     )  # fmt: skip
-    then, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
-    has_weeks = any(getattr(one, "weeks", 0) for one in (*changes, *amendments, *command.closures))
-    if has_weeks and then and calendar and then.week_one != calendar.week_one:
+    old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
+    has_weeks = any(getattr(entry, "weeks", 0) for entry in (*changes, *amendments, *command.closures))
+    if has_weeks and old_calendar and calendar and old_calendar.week_one != calendar.week_one:
         raise _conflict(seq, term.dated_seqs[-1], "moved week 1 of the term")
     return command
 
@@ -87,8 +89,8 @@ def _check_positions(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> N
             raise _conflict(seq, term.relisted_seqs[-1], "replaced the list of rooms")
 
 
-def _conflict(seq: int, later: int, what: str) -> UndoRefused:
-    return UndoRefused(f"event {seq} cannot be undone: event {later} {what}", later)
+def _conflict(seq: int, later: int, description: str) -> UndoRefused:
+    return UndoRefused(f"event {seq} cannot be undone: event {later} {description}", later)
 
 
 def _name(history: RequestHistory, row: int) -> str:
@@ -96,12 +98,12 @@ def _name(history: RequestHistory, row: int) -> str:
 
 
 def _times(placements: Placements, room: int) -> Times:
-    return next((one.times for one in placements if one.room == room), NEVER)
+    return next((placement.times for placement in placements if placement.room == room), NEVER)
 
 
 def _difference(placements: Placements, others: Placements) -> list[Placement]:
-    rest = (one._replace(times=one.times - _times(others, one.room)) for one in placements)
-    return [one for one in rest if one.times]
+    rest = (placement._replace(times=placement.times - _times(others, placement.room)) for placement in placements)
+    return [placement for placement in rest if placement.times]
 
 
 def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
@@ -119,7 +121,7 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
         raise overtaken
     moves = list(_paired(gained, lost))
     for room, to, times, _ in moves:
-        is_refilled = room is None and any(one.times.overlaps(times) for one in _difference(current, after))
+        is_refilled = room is None and any(placement.times.overlaps(times) for placement in _difference(current, after))
         if is_refilled or (to is not None and _times(current, to).overlaps(times)):
             raise overtaken
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
@@ -129,7 +131,7 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
 
 def _paired(leaving: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
     """Yield the moves out of some placements and into others, as direct moves where their times coincide."""
-    remaining = {one.room: one.times for one in arriving}
+    remaining = {placement.room: placement.times for placement in arriving}
     for room, times, as_lab in leaving:
         rest = times
         for to, _, serves_as_lab in arriving:
@@ -143,14 +145,19 @@ def _paired(leaving: list[Placement], arriving: list[Placement]) -> Iterator[Mov
 
 def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int, tuple[bool, Times]]:
     """Return, for each room that the event closed or reopened, whether undo closes it and at which times."""
-    before, now, found = term.closures_at(seq - 1), term.closures_at(now_seq), {}
-    for _, room, times, _, closes in (one for one in term.closure_changes if one.seq == seq):
+    before, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
+    for _, room, times, _, closes in (change for change in term.closure_changes if change.seq == seq):
         scope = times - before.get(room, NEVER) if closes else before[room] - times
         for later in reversed(term.closure_changes):
-            if now.get(room, NEVER) != times and later.seq > seq and later.room == room and later.scope.overlaps(scope):
+            if (
+                current_closures.get(room, NEVER) != times
+                and later.seq > seq
+                and later.room == room
+                and later.scope.overlaps(scope)
+            ):
                 raise _conflict(seq, later.seq, f"changed the closure of room {term.catalog.ids[room]}")
-        found[room] = not closes, scope
-    return found
+        reversed_closures[room] = not closes, scope
+    return reversed_closures
 
 
 def _check_rooms(
@@ -160,10 +167,10 @@ def _check_rooms(
     """Raise UndoRefused if a room that undo needs has since been removed, closed or given to another request."""
     catalog, calendar = term.catalog, term.calendar_at(history.seq)
     needed: list[tuple[int, Times, Hours | None]] = [(room, times, None) for room, times in closures.items() if times]
-    for one in reversals.values():
-        needed += [(move.to, move.times, one.hours) for move in one.moves if move.to is not None]
-        if one.amendment is not None:
-            needed += [(room, times, one.hours) for room, times, _ in one.placements]
+    for reversal in reversals.values():
+        needed += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
+        if reversal.amendment is not None:
+            needed += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
     holders = sorted(history.holders(term, history.seq))
     closed = {**term.closures_at(history.seq), **closures}
     for room, stored, hours in needed:
@@ -174,8 +181,8 @@ def _check_rooms(
             if catalog.bits[position] & catalog.bits[room] and row not in reversals:
                 other = history.placed_times(row, position, history.seq)
                 if occupied(calendar, other, is_weekly(history.hours(row))).overlaps(times):
-                    given = _last_gain(history, row, position)
-                    raise _conflict(seq, given, f"gave room {name} to {_name(history, row)}")
+                    conflict_seq = _last_gain(history, row, position)
+                    raise _conflict(seq, conflict_seq, f"gave room {name} to {_name(history, row)}")
         if hours is not None:
             for later in reversed(term.closure_changes):
                 is_part = catalog.bits[room] >> later.room & 1
@@ -195,7 +202,7 @@ def _changes(
 ) -> Iterator[Change | PlacementChange]:
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
     for room, to, times, _ in reversal.moves:
-        old, new = ("" if one is None else catalog.ids[one] for one in (room, to))
+        old, new = ("" if position is None else catalog.ids[position] for position in (room, to))
         change = PlacementChange(*ids, old, new)
         if times == Times.of(reversal.hours):
             yield change.simplified()

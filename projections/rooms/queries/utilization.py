@@ -68,48 +68,56 @@ class UtilizationQuery:
 
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
         proration = _Proration(past, term, hours)
-        self.stays: Sequence[RoomUsage] = list(_stays(past, term, proration))
+        self.stays: Sequence[RoomUsage] = list(_room_usages(past, term, proration))
         self._closed = proration.closed_minutes()
         self._minutes = SLOT_MINUTES * slots_in_common(hours, hours)
-        self._rooms = {one.room for one in self.stays}
+        self._rooms = {usage.room for usage in self.stays}
 
     def whole(self) -> Utilization:
         """Return the combined utilization of all rooms."""
-        return self._use(self.stays, self._rooms)
+        return self._utilization(self.stays, self._rooms)
 
     def by_room(self) -> Mapping[Room, Utilization]:
         """Return the utilization of each room, in catalog order."""
-        return {room: self._use(stays, {room}) for room, stays in self._grouped(lambda one: one.room).items()}
+        return {
+            room: self._utilization(usages, {room}) for room, usages in self._group_by(lambda usage: usage.room).items()
+        }
 
     def by_building(self) -> Mapping[str, Utilization]:
         """Return the utilization of each building, in catalog order."""
-        buildings = self._grouped(lambda one: one.room.building)
-        return {name: self._use(stays, {one.room for one in stays}) for name, stays in buildings.items()}
+        buildings = self._group_by(lambda usage: usage.room.building)
+        return {name: self._utilization(usages, {usage.room for usage in usages}) for name, usages in buildings.items()}
 
     def by_faculty(self) -> Mapping[str, Utilization]:
         """Return the utilization by faculty, largest first.
 
         Each faculty is measured against the available time of all rooms, so the shares add up to the overall share.
         """
-        faculties = self._grouped(lambda one: one.faculty)
-        uses = {name: self._use(stays, self._rooms) for name, stays in faculties.items() if name is not None}
-        return dict(sorted(uses.items(), key=lambda one: (-one[1].used, one[0])))
+        faculties = self._group_by(lambda usage: usage.faculty)
+        utilization_by_faculty = {
+            name: self._utilization(usages, self._rooms) for name, usages in faculties.items() if name is not None
+        }
+        return dict(sorted(utilization_by_faculty.items(), key=lambda item: (-item[1].used, item[0])))
 
-    def _grouped(self, key: Callable[[RoomUsage], _Key]) -> Mapping[_Key, Sequence[RoomUsage]]:
+    def _group_by(self, key: Callable[[RoomUsage], _Key]) -> Mapping[_Key, Sequence[RoomUsage]]:
         groups: defaultdict[_Key, list[RoomUsage]] = defaultdict(list)
-        for stay in self.stays:
-            groups[key(stay)].append(stay)
+        for usage in self.stays:
+            groups[key(usage)].append(usage)
         return groups
 
-    def _use(self, stays: Sequence[RoomUsage], open_rooms: Collection[Room]) -> Utilization:
-        known = [(one.minutes, one.minutes * one.room.seats, one.filled) for one in stays if one.filled is not None]
-        seats = sum(seats for _, seats, _ in known)
+    def _utilization(self, usages: Sequence[RoomUsage], open_rooms: Collection[Room]) -> Utilization:
+        seat_samples = [
+            (usage.minutes, usage.minutes * usage.room.seats, usage.filled)
+            for usage in usages
+            if usage.filled is not None
+        ]
+        seats = sum(seats for _, seats, _ in seat_samples)
         return Utilization(
-            rooms=len({one.room for one in stays}),
+            rooms=len({usage.room for usage in usages}),
             open=sum(self._minutes - self._closed.get(room.id, 0) for room in open_rooms),
-            used=sum(one.minutes for one in stays),
-            known=sum(minutes for minutes, _, _ in known),
-            filled=sum(seats * filled for _, seats, filled in known) / seats if seats else None,
+            used=sum(usage.minutes for usage in usages),
+            known=sum(minutes for minutes, _, _ in seat_samples),
+            filled=sum(seats * filled for _, seats, filled in seat_samples) / seats if seats else None,
         )
 
 
@@ -117,26 +125,28 @@ class _Proration:
     """Convert times within a term to average minutes per week, counting only those within `hours`."""
 
     def __init__(self, history: RequestHistory, term: str, hours: Hours) -> None:
-        found = self._term = history.terms[term]
-        seq = found.last_seq or history.seq
-        self._hours, self._closures = hours, found.closures_at(seq)
-        if (calendar := found.calendar_at(seq)) is not None:
+        term_history = self._term = history.terms[term]
+        seq = term_history.last_seq or history.seq
+        self._hours, self._closures = hours, term_history.closures_at(seq)
+        if (calendar := term_history.calendar_at(seq)) is not None:
             self._term_days, self._class_days = calendar.term_days, calendar.class_days
             return
-        held = [holder for holder in history.holders(found, seq) if not holder.waits]
-        named = [(history.wish_of(holder.row).fit or ANY).weeks for holder in held]
-        limited = [history.placed_times(row, room, seq) for room, row, _, _ in held if row in history.versions]
-        for times in (*limited, *self._closures.values()):
+        occupants = [holder for holder in history.holders(term_history, seq) if not holder.waits]
+        week_masks = [(history.wish_of(holder.row).fit or ANY).weeks for holder in occupants]
+        placement_times = [
+            history.placed_times(row, room, seq) for room, row, _, _ in occupants if row in history.versions
+        ]
+        for times in (*placement_times, *self._closures.values()):
             # A set that reaches the last possible week means "all weeks except", and names those exceptions.
-            named += [weeks if weeks <= ALL_WEEKS >> 1 else ALL_WEEKS ^ weeks for _, _, weeks in times.spans]
-        self._term_days = self._class_days = ((1 << max((1, *map(int.bit_length, named)))) - 1,) * len(DAYS)
+            week_masks += [weeks if weeks <= ALL_WEEKS >> 1 else ALL_WEEKS ^ weeks for _, _, weeks in times.spans]
+        self._term_days = self._class_days = ((1 << max((1, *map(int.bit_length, week_masks)))) - 1,) * len(DAYS)
 
     def minutes(self, times: Times, *, class_days_only: bool = False) -> int:
         days, total = self._class_days if class_days_only else self._term_days, Fraction()
         for start, end, weeks in times.spans:
-            if possible := days[start // SLOTS_A_DAY]:
+            if possible_weeks := days[start // SLOTS_A_DAY]:
                 slots = slots_in_common((start, end), self._hours)
-                total += Fraction(slots * (weeks & possible).bit_count(), possible.bit_count())
+                total += Fraction(slots * (weeks & possible_weeks).bit_count(), possible_weeks.bit_count())
         return int(SLOT_MINUTES * total)
 
     def closed_minutes(self) -> Mapping[str, int]:
@@ -145,20 +155,22 @@ class _Proration:
         return {ids[room]: self.minutes(times) for room, times in self._closures.items() if times != ALWAYS}
 
 
-def _stays(history: RequestHistory, term: str, proration: _Proration) -> Iterator[RoomUsage]:
-    found = history.terms[term]
-    seq = found.last_seq or history.seq
-    catalog = found.catalog_at(seq)
-    usable = catalog.every & ~found.closed_at(seq)
+def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> Iterator[RoomUsage]:
+    term_history = history.terms[term]
+    seq = term_history.last_seq or history.seq
+    catalog = term_history.catalog_at(seq)
+    usable = catalog.every & ~term_history.closed_at(seq)
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield RoomUsage(room, None)
-    held = [holder for holder in history.holders(found, seq) if not holder.waits]
-    for position, row, _, mobile in held:
-        given, fit = catalog.rooms[position], history.wish_of(row).fit or ANY
-        times = history.placed_times(row, position, seq) if row in history.versions else Times.of(fit.times)
-        minutes = proration.minutes(times, class_days_only=is_weekly(fit.times))
-        filled = min(fit.seats / given.seats, 1.0) if fit.seats and given.seats else None
+    occupants = [holder for holder in history.holders(term_history, seq) if not holder.waits]
+    for position, row, _, mobile in occupants:
+        assigned_room, requirements = catalog.rooms[position], history.wish_of(row).fit or ANY
+        times = history.placed_times(row, position, seq) if row in history.versions else Times.of(requirements.times)
+        minutes = proration.minutes(times, class_days_only=is_weekly(requirements.times))
+        filled = (
+            min(requirements.seats / assigned_room.seats, 1.0) if requirements.seats and assigned_room.seats else None
+        )
         faculty = history.faculties[history.asker_of(row).faculty_id]
-        for part in given.parts or (given.id,):
-            yield RoomUsage(rooms[part], faculty, minutes, filled, bool(fit.hours) or times != ALWAYS, mobile)
+        for part in assigned_room.parts or (assigned_room.id,):
+            yield RoomUsage(rooms[part], faculty, minutes, filled, bool(requirements.hours) or times != ALWAYS, mobile)

@@ -71,12 +71,12 @@ class Holds:
     ) -> None:
         """Add the hold for a new proposal."""
         hold = Hold(request_id, reserved, term, rooms, seq, deadline_us - self._extended_us)
-        others = self._holds.get(request_id)
-        if others is None:
+        other_holds = self._holds.get(request_id)
+        if other_holds is None:
             self._holds[request_id] = (hold,)
         else:
             assert self.find(reserved.faculty_id, request_id) is None, "the transaction already has a hold"
-            self._holds[request_id] = (*others, hold)
+            self._holds[request_id] = (*other_holds, hold)
         self._live += 1
         heappush(self._heap, (hold.expiry_us, seq, hold))
 
@@ -127,22 +127,22 @@ class Holds:
 
     def due(self, now_us: int, holds_max: int) -> list[Hold]:
         """Return up to `holds_max` expired holds, earliest deadline first, without removing them."""
-        taken: list[tuple[int, int, Hold]] = []
-        while len(taken) < holds_max:
+        due_entries: list[tuple[int, int, Hold]] = []
+        while len(due_entries) < holds_max:
             deadline_us = self.next_deadline_us()
             if deadline_us is None or deadline_us > now_us:
                 break
-            taken.append(heappop(self._heap))
-        for place in taken:
-            heappush(self._heap, place)
-        return [hold for _, _, hold in taken]
+            due_entries.append(heappop(self._heap))
+        for entry in due_entries:
+            heappush(self._heap, entry)
+        return [hold for _, _, hold in due_entries]
 
     def _forget_ended(self) -> None:
-        self._heap = [place for place in self._heap if not place[2].ended]
+        self._heap = [entry for entry in self._heap if not entry[2].ended]
         heapify(self._heap)
         self._ended = 0
 
     def to_plain(self) -> Plain:
         """Return all active holds with their deadlines as plain data, ordered by sequence number."""
-        live = sorted(chain.from_iterable(self._holds.values()), key=lambda hold: hold.seq)
-        return tuple((hold.seq, hold.request_id, plain(hold.reserved), self.deadline_us(hold)) for hold in live)
+        active_holds = sorted(chain.from_iterable(self._holds.values()), key=lambda hold: hold.seq)
+        return tuple((hold.seq, hold.request_id, plain(hold.reserved), self.deadline_us(hold)) for hold in active_holds)

@@ -63,22 +63,24 @@ class TransactionOutcome(NamedTuple):
 
 _RELEASED: Final = TransactionOutcome._fields.index("released_seq")
 _PLAIN_FIELDS: Final = _RELEASED + 1
-_FIT_LENGTHS: Final = OLDER_LENGTHS[1:]
+_REQUIREMENTS_LENGTHS: Final = OLDER_LENGTHS[1:]
 """The possible lengths of a packed `Requirements`, from which trailing default values are omitted."""
 
 
-def _packed(stored: TransactionOutcome) -> bytes:
+def _pack_outcome(outcome: TransactionOutcome) -> bytes:
     """Serialize a transaction's outcome.
 
     Optional fields at the end are omitted while they have their default values. An outcome that uses no newer field
     thus has the same bytes as in older releases.
     """
-    fit: tuple[Any, ...] = next((stored.fit[:end] for end in _FIT_LENGTHS if stored.fit[end:] == ANY[end:]), stored.fit)
-    fields: tuple[Any, ...] = stored[:_PLAIN_FIELDS]
-    if stored.now is not None:
-        fields += fit, stored.now
-    elif stored.fit != ANY:
-        fields += (fit,)
+    requirements: tuple[Any, ...] = next(
+        (outcome.fit[:end] for end in _REQUIREMENTS_LENGTHS if outcome.fit[end:] == ANY[end:]), outcome.fit
+    )
+    fields: tuple[Any, ...] = outcome[:_PLAIN_FIELDS]
+    if outcome.now is not None:
+        fields += requirements, outcome.now
+    elif outcome.fit != ANY:
+        fields += (requirements,)
     data: bytes = _pack(fields)
     return data
 
@@ -109,15 +111,17 @@ def unpack_act(data: bytes) -> TermCommandOutcome:
 
 def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
     """Serialize a confirmed transaction's outcome, recording the rooms that it has after a correction."""
-    return _packed(kept._replace(now=rooms))
+    return _pack_outcome(kept._replace(now=rooms))
 
 
 def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
     """Serialize the outcome of a confirmed transaction."""
     r = reserved
-    if fit := fit_of(r):
-        asked = r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial
-        return _packed(TransactionOutcome(CONFIRMED, seq, *asked, r.classrooms, r.labs, r.mobile, fit=fit))
+    if requirements := fit_of(r):
+        request_fields = r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial
+        return _pack_outcome(
+            TransactionOutcome(CONFIRMED, seq, *request_fields, r.classrooms, r.labs, r.mobile, fit=requirements)
+        )
     data: bytes = _pack(
         (
             CONFIRMED, seq, r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial,
@@ -132,19 +136,19 @@ def pack_released(seq: int, kept: TransactionOutcome) -> bytes:
     if kept.now is None and kept.fit == ANY:
         data: bytes = _pack((*kept[:_RELEASED], seq))
         return data
-    return _packed(kept._replace(released_seq=seq))
+    return _pack_outcome(kept._replace(released_seq=seq))
 
 
 def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
     """Serialize the outcome of a denied, rejected or expired transaction."""
     fields = ending, seq, asked.program_id, asked.term, asked.asked_classrooms, asked.asked_labs, asked.partial
-    if fit := fit_of(asked):
-        return _packed(TransactionOutcome(*fields, fit=fit))
+    if requirements := fit_of(asked):
+        return _pack_outcome(TransactionOutcome(*fields, fit=requirements))
     data: bytes = _pack(fields)
     return data
 
 
 def unpack(data: bytes) -> TransactionOutcome:
     """Deserialize the stored outcome of a completed room request."""
-    stored = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
-    return stored if stored.fit is ANY else stored._replace(fit=Requirements(*stored.fit))
+    outcome = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
+    return outcome if outcome.fit is ANY else outcome._replace(fit=Requirements(*outcome.fit))

@@ -47,16 +47,16 @@ class UsageCounters:
     @classmethod
     def from_plain(cls, plain: Any) -> UsageCounters:
         """Rebuild the usage counters from a snapshot's plain data (see `to_plain`)."""
-        share = cls()
-        share.transactions, by_term, share.open_terms, share.terms_ever, share.held, share.programs = plain
-        share.by_term.update(by_term)
-        return share
+        usage = cls()
+        usage.transactions, by_term, usage.open_terms, usage.terms_ever, usage.held, usage.programs = plain
+        usage.by_term.update(by_term)
+        return usage
 
 
 Pair = tuple[UsageCounters, UsageCounters]
 """The usage of a faculty and of one of its programs."""
 
-_NONE: UsageCounters = UsageCounters()
+_NO_USAGE: UsageCounters = UsageCounters()
 
 
 class QuotaUsage:
@@ -76,7 +76,7 @@ class QuotaUsage:
 
         A faculty or program without any usage gets a shared all-zero object, which must not be modified.
         """
-        return self.pairs.get((faculty_id, program_id)) or (self._faculties.get(faculty_id, _NONE), _NONE)
+        return self.pairs.get((faculty_id, program_id)) or (self._faculties.get(faculty_id, _NO_USAGE), _NO_USAGE)
 
     def of(self, faculty_id: int, program_id: int) -> Pair:
         """Return the usage counters of a faculty and a program for updating, creating them if necessary."""
@@ -109,8 +109,8 @@ class QuotaUsage:
 
     def forget(self, term: int) -> None:
         """Subtract the transactions of a closed term from every faculty and program, and drop unused counters."""
-        for share in self._faculties.values():
-            share.forget(term)
+        for usage in self._faculties.values():
+            usage.forget(term)
         for ids in [ids for ids, (_, program) in self.pairs.items() if term in program.by_term]:
             faculty, program = self.pairs[ids]
             program.forget(term)
@@ -122,15 +122,15 @@ class QuotaUsage:
 
     def to_plain(self) -> Plain:
         """Return all usage as plain data, sorted so that equal histories produce equal data."""
-        faculties = tuple((faculty_id, share.to_plain()) for faculty_id, share in sorted(self._faculties.items()))
+        faculties = tuple((faculty_id, usage.to_plain()) for faculty_id, usage in sorted(self._faculties.items()))
         programs = tuple((ids, pair[1].to_plain()) for ids, pair in sorted(self.pairs.items()))
         return faculties, programs
 
     def restore(self, plain: Any) -> None:
         """Replace all usage counters with those in a snapshot's plain data (see `to_plain`)."""
         faculties, programs = plain
-        self._faculties = {faculty_id: UsageCounters.from_plain(share) for faculty_id, share in faculties}
-        self.pairs = {ids: (self._faculties[ids[0]], UsageCounters.from_plain(share)) for ids, share in programs}
+        self._faculties = {faculty_id: UsageCounters.from_plain(usage) for faculty_id, usage in faculties}
+        self.pairs = {ids: (self._faculties[ids[0]], UsageCounters.from_plain(usage)) for ids, usage in programs}
         for faculty, program in self.pairs.values():
             faculty.active_programs += bool(program.transactions)
         self.active_programs = sum(faculty.active_programs for faculty in self._faculties.values())

@@ -35,32 +35,52 @@ def save(state: WriteModel) -> Plain:
         state.shares.to_plain(),
         tuple(
             (
-                term.name, term.number, term.catalog.catalog_id, _bytes(term.closed), term.is_listed, term.transactions,
-                term.opener and programs[term.opener], tuple(taker for taker, _ in state.confirmed(term)),
+                term.name,
+                term.number,
+                term.catalog.catalog_id,
+                _mask_to_bytes(term.closed),
+                term.is_listed,
+                term.transactions,
+                term.opener and programs[term.opener],
+                tuple(transaction for transaction, _ in state.confirmed(term)),
                 tuple(sorted(term.alerts)),
             )
             for term in state.terms.values()
         ),
         state.holds.to_plain(),
-        tuple((number, tuple(replaced)) for number, replaced in sorted(state.replaced_catalogs.items())),
+        tuple(
+            (number, tuple(replaced_catalogs)) for number, replaced_catalogs in sorted(state.replaced_catalogs.items())
+        ),
         *dates,
-    )  # fmt: skip
+    )
 
 
 def load(saved: Any) -> WriteModel:
     """Rebuild the state of the rooms application from a snapshot's plain data (see `save`)."""
     state = WriteModel()
-    catalogs, faculties, programs, asked_as, closed_terms, sessions, shares, terms, holds, replaced, *dated = saved
-    state.replaced_catalogs = {number: list(earlier) for number, earlier in replaced}
-    dates = dict(dated)
+    (
+        catalogs,
+        faculties,
+        programs,
+        asked_as,
+        closed_terms,
+        sessions,
+        shares,
+        terms,
+        holds,
+        replaced_catalogs,
+        *term_dates,
+    ) = saved
+    state.replaced_catalogs = {number: list(old_catalogs) for number, old_catalogs in replaced_catalogs}
+    dates = dict(term_dates)
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
     state.programs, state.asked_as = dict(programs), dict(asked_as)
     state.closed_terms = {name: ClosedTermTotals(*closure) for name, closure in closed_terms}
     state.sessions.restore(sessions)
     state.shares.restore(shares)
-    for name, number, catalog_id, closed, is_listed, transactions, opener, takers, alerts in terms:
-        own_name = name.encode().decode()  # copy, so that the memory of the decoded snapshot can be freed
-        term = Term(own_name, number, state.catalog(catalog_id))
+    for name, number, catalog_id, closed, is_listed, transactions, opener, allocation_keys, alerts in terms:
+        name_copy = name.encode().decode()  # copy, so that the memory of the decoded snapshot can be freed
+        term = Term(name_copy, number, state.catalog(catalog_id))
         state.add_term(term)
         term.closed = int.from_bytes(closed, "big")
         term.free &= ~term.closed
@@ -68,12 +88,12 @@ def load(saved: Any) -> WriteModel:
         term.opener = opener and state.shares.of(*opener)
         if number in dates:
             term.restore_dates(dates[number])
-        for taker in takers:
-            stored = state.finished(*taker)
-            assert stored is not None, "an allocation in an open term has no stored outcome"
-            rooms = unsplit_rooms(term, taker, stored)
+        for transaction in allocation_keys:
+            outcome = state.finished(*transaction)
+            assert outcome is not None, "an allocation in an open term has no stored outcome"
+            rooms = unsplit_rooms(term, transaction, outcome)
             term.hold(rooms)
-            term.confirm(rooms, taker)
+            term.confirm(rooms, transaction)
         term.alerts = set(alerts)
     for seq, request_id, fields, deadline_us in holds:
         reserved = Reserved(*fields)
@@ -84,5 +104,5 @@ def load(saved: Any) -> WriteModel:
     return state
 
 
-def _bytes(rooms: int) -> bytes:
+def _mask_to_bytes(rooms: int) -> bytes:
     return rooms.to_bytes((rooms.bit_length() + 7) // 8, "big")

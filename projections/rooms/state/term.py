@@ -164,17 +164,17 @@ class Term:
         for mask, times in self.occupied_by(split):
             self.timetable.take_during(mask, times)
             self.free &= ~mask
-        self._count_split(split, 1)
+        self._adjust_split_counters(split, 1)
 
     def remove_split(self, taker: TransactionKey) -> None:
         """Free the rooms that an allocation has for only some of its times, if there are any."""
         if (split := self.split.pop(taker, None)) is not None:
             for mask, times in self.occupied_by(split):
                 self.free |= self.timetable.leave_during(mask, times)
-            self._count_split(split, -1)
+            self._adjust_split_counters(split, -1)
 
-    def _count_split(self, split: SplitAllocation, sign: int) -> None:
-        rooms = [self.catalog.bits[one.room] for one in split.placements]
+    def _adjust_split_counters(self, split: SplitAllocation, sign: int) -> None:
+        rooms = [self.catalog.bits[placement.room] for placement in split.placements]
         self.shared_labs += sign * sum((mask & self.catalog.labs).bit_count() for mask in rooms)
         self.shared_classrooms += sign * sum((mask & ~self.catalog.labs).bit_count() for mask in rooms)
 
@@ -205,9 +205,9 @@ class Term:
         self.transactions += 1
         if self.opener is None:
             self.opener = pair
-            for share in pair:
-                share.open_terms += 1
-                share.terms_ever += 1
+            for usage in pair:
+                usage.open_terms += 1
+                usage.terms_ever += 1
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
@@ -234,7 +234,7 @@ class Term:
         self.catalog = catalog
         self.is_listed = True
         self.closed &= catalog.every
-        self.free = self._unused()
+        self.free = self._unused_rooms()
         self.alerts.clear()
         self._assert_conserved()
 
@@ -253,30 +253,32 @@ class Term:
         """
         for room in positions_in(closed | reopened):
             self.remove_closure(room)
-        for before, _, taker in changes:
-            self.remove_split(taker)
-            self._count(before, -1)
-            if before.hours:
-                self.timetable.leave(before.mask, before.hours)
+        for old_rooms, _, transaction in changes:
+            self.remove_split(transaction)
+            self._adjust_counters(old_rooms, -1)
+            if old_rooms.hours:
+                self.timetable.leave(old_rooms.mask, old_rooms.hours)
             else:
-                self.confirmed &= ~before.mask
+                self.confirmed &= ~old_rooms.mask
         for _, rooms, _ in changes:
-            self._count(rooms, 1)
+            self._adjust_counters(rooms, 1)
             if rooms.hours:
                 self.timetable.take(rooms.mask, rooms.hours)
             else:
                 self.confirmed |= rooms.mask
-        for taker, one in (split or {}).items():
-            self.add_split(taker, one)
+        for transaction, split_allocation in (split or {}).items():
+            self.add_split(transaction, split_allocation)
         for room, times in (closures or {}).items():
             self.add_closure(room, times)
-        changed = {self._key_of(taker): rooms.mask or taker in self.split for _, rooms, taker in changes}
+        changed = {
+            self._key_of(transaction): rooms.mask or transaction in self.split for _, rooms, transaction in changes
+        }
         unchanged = [key for key in self.each_taker() if key not in changed]
         self.takers = bytearray()
         for key in (*unchanged, *(key for key, has_rooms in changed.items() if has_rooms)):
-            self._add_taker(key)
+            self._add_allocation_key(key)
         self.closed = (self.closed | closed) & ~reopened
-        self.free = self._unused()
+        self.free = self._unused_rooms()
         self.alerts.clear()
         self._assert_conserved()
 
@@ -288,21 +290,21 @@ class Term:
             end = begin + self.takers[end]
             yield bytes(self.takers[begin:end])
 
-    def _key_of(self, taker: TransactionKey) -> bytes:
+    def _key_of(self, transaction: TransactionKey) -> bytes:
         """Return a transaction's lookup key, and remember its id if the key holds only a digest."""
-        key = session_key(*taker)
-        if isinstance(taker[1], str) and has_digest(key):
-            self.long_ids[key] = taker[1]
+        key = session_key(*transaction)
+        if isinstance(transaction[1], str) and has_digest(key):
+            self.long_ids[key] = transaction[1]
         return key
 
-    def _add_taker(self, key: bytes) -> None:
+    def _add_allocation_key(self, key: bytes) -> None:
         self.takers.append(len(key))
         self.takers += key
 
-    def _unused(self) -> int:
+    def _unused_rooms(self) -> int:
         return self.catalog.every & ~(self.held | self.confirmed | self.closed | self.timetable.rooms)
 
-    def _count(self, rooms: RoomSet, sign: int) -> None:
+    def _adjust_counters(self, rooms: RoomSet, sign: int) -> None:
         if rooms.hours:
             self.shared_classrooms += sign * rooms.classrooms
             self.shared_labs += sign * rooms.labs
@@ -314,9 +316,9 @@ class Term:
     def confirm(self, rooms: RoomSet, taker: TransactionKey = (0, "")) -> None:
         """Turn held rooms into a confirmed allocation of the transaction `taker`."""
         self._leave_hold(rooms)
-        self._add_taker(self._key_of(taker))
+        self._add_allocation_key(self._key_of(taker))
         if rooms.hours:
-            self._count(rooms, 1)
+            self._adjust_counters(rooms, 1)
         else:
             self.confirmed |= rooms.mask
             self.confirmed_classrooms += rooms.classrooms
@@ -331,7 +333,7 @@ class Term:
     def release(self, rooms: RoomSet) -> None:
         """Free confirmed rooms."""
         if rooms.hours:
-            self._count(rooms, -1)
+            self._adjust_counters(rooms, -1)
         else:
             self.confirmed ^= rooms.mask
             self.confirmed_classrooms -= rooms.classrooms
@@ -412,7 +414,7 @@ class Term:
             self.add_split(key, SplitAllocation(tuple(map(Placement.from_plain, placements)), is_weekly))
         for room, spans in closures:
             self.add_closure(room, Times(spans))
-        self.requested = {key: Requirements(*fit) for key, fit in requested}
+        self.requested = {key: Requirements(*requirements) for key, requirements in requested}
 
     def to_plain(self) -> Plain:
         """Return the term as plain data, with bitmasks as big-endian bytes.
@@ -421,11 +423,11 @@ class Term:
         list or closed a room. The timetable is present only if some room is allocated by the hour.
         """
         size = (len(self.catalog.ids) + 7) // 8
-        by_operators = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()
+        closed_field = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()
         shared = (self.timetable.to_plain(size),) if self.timetable.rooms else ()
         return (
             self.number, self.name, self.catalog.catalog_id,
             self.held.to_bytes(size, "big"), self.confirmed.to_bytes(size, "big"),
             self.held_classrooms, self.held_labs, self.confirmed_classrooms, self.confirmed_labs, self.mobile,
-            tuple(sorted(self.alerts)), *by_operators, *shared, *self.dates_to_plain(),
+            tuple(sorted(self.alerts)), *closed_field, *shared, *self.dates_to_plain(),
         )  # fmt: skip

@@ -39,40 +39,40 @@ class Timetable:
         """Return the bitmask of the rooms allocated by the hour that are free at all of the given times."""
         if self._spans or not self._is_indexed(hours):
             return self.free_during(requested_times(self.calendar, hours))
-        taken, weeks = 0, weeks_in(hours)
+        occupied_rooms, weeks = 0, weeks_in(hours)
         by_week = map(self._taken.get, each_week(weeks)) if weeks else (self._any_week,)
         for by_slot in filter(None, (self._taken.get(0), *by_week)):
             for slot in slots(hours):
-                taken |= by_slot.get(slot, 0)
-        return self.rooms & ~taken
+                occupied_rooms |= by_slot.get(slot, 0)
+        return self.rooms & ~occupied_rooms
 
     def free_during(self, times: Times) -> int:
         """Return the rooms allocated by the hour that are free at `times`, a result of `term_calendar.occupied`."""
-        taken = 0
+        occupied_rooms = 0
         for start, end, weeks in times.spans:
             day = start // SLOTS_A_DAY
-            for (first, last, others), rooms in self._spans.get(day, {}).items():
-                if others & weeks and first < end and start < last:
-                    taken |= rooms
+            for (first, last, span_weeks), rooms in self._spans.get(day, {}).items():
+                if span_weeks & weeks and first < end and start < last:
+                    occupied_rooms |= rooms
             class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[day]
             for week, by_slot in self._taken.items():
                 if (week or class_weeks) & weeks:
                     for slot in range(start, end):
-                        taken |= by_slot.get(slot, 0)
-        return self.rooms & ~taken
+                        occupied_rooms |= by_slot.get(slot, 0)
+        return self.rooms & ~occupied_rooms
 
     def taken_throughout(self, span: Span) -> int:
         """Return rooms that one booking occupies at some time of `span` in each of its weeks."""
         start, end, weeks = span
-        day, taken = start // SLOTS_A_DAY, 0
-        for (first, last, others), rooms in self._spans.get(day, {}).items():
-            if not weeks & ~others and first < end and start < last:
-                taken |= rooms
+        day, occupied_rooms = start // SLOTS_A_DAY, 0
+        for (first, last, span_weeks), rooms in self._spans.get(day, {}).items():
+            if not weeks & ~span_weeks and first < end and start < last:
+                occupied_rooms |= rooms
         if self.calendar is None or not weeks & ~self.calendar.class_days[day]:
             weekly = self._taken.get(0, {})
             for slot in range(start, end):
-                taken |= weekly.get(slot, 0)
-        return taken
+                occupied_rooms |= weekly.get(slot, 0)
+        return occupied_rooms
 
     def take_during(self, rooms: int, times: Times) -> None:
         """Add a placement or a closure, asserting that none of its rooms is occupied at these times."""
@@ -93,7 +93,7 @@ class Timetable:
                 del by_span[span]
             if not by_span:
                 del self._spans[day]
-        return self._forget(rooms)
+        return self._decrement_allocations(rooms)
 
     def _is_indexed(self, hours: Hours) -> bool:
         if self.calendar is None:
@@ -107,8 +107,8 @@ class Timetable:
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
-        own = self._week_entries(hours)
-        for by_slot in (*own, self._any_week) if weeks_in(hours) else own:
+        week_entries = self._week_entries(hours)
+        for by_slot in (*week_entries, self._any_week) if weeks_in(hours) else week_entries:
             for slot in slots(hours):
                 by_slot[slot] = by_slot.get(slot, 0) | rooms
         self._allocations.update(positions_in(rooms))
@@ -128,9 +128,9 @@ class Timetable:
             weekly = [by_slot for week, by_slot in self._taken.items() if week]
             for slot in slots(hours):
                 self._any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
-        return self._forget(rooms)
+        return self._decrement_allocations(rooms)
 
-    def _forget(self, rooms: int) -> int:
+    def _decrement_allocations(self, rooms: int) -> int:
         self._allocations.subtract(positions_in(rooms))
         unused = sum(1 << room for room in positions_in(rooms) if not self._allocations[room])
         self.rooms ^= unused
@@ -142,11 +142,15 @@ class Timetable:
 
     def copy(self) -> Timetable:
         """Return an independent copy for trying out changes."""
-        other = Timetable(self.calendar)
-        other._spans = {day: by_span.copy() for day, by_span in self._spans.items()}
-        other.rooms, other._any_week, other._allocations = self.rooms, self._any_week.copy(), self._allocations.copy()
-        other._taken.update((week, by_slot.copy()) for week, by_slot in self._taken.items())
-        return other
+        duplicate = Timetable(self.calendar)
+        duplicate._spans = {day: by_span.copy() for day, by_span in self._spans.items()}
+        duplicate.rooms, duplicate._any_week, duplicate._allocations = (
+            self.rooms,
+            self._any_week.copy(),
+            self._allocations.copy(),
+        )
+        duplicate._taken.update((week, by_slot.copy()) for week, by_slot in self._taken.items())
+        return duplicate
 
     def to_plain(self, size: int) -> Plain:
         """Return each occupied slot with its bitmask of rooms, encoded in `size` bytes.

@@ -90,21 +90,21 @@ class WriteModel:
         self.shares = QuotaUsage()
         self._terms_by_number: dict[int, Term] = {}
         self._recorders: dict[str, Recorder] = {
-            "CatalogAdopted": self._catalog_adopted,
-            "TermOpened": self._term_opened,
-            "TermRelisted": self._term_relisted,
-            "TermDated": self._term_dated,
-            "TermClosed": self._term_closed,
-            "FacultyRegistered": self._faculty_registered,
-            "ProgramRegistered": self._program_registered,
-            "Reserved": self._reserved,
-            "Denied": self._denied,
-            "Confirmed": self._confirmed,
-            "Rejected": self._rejected,
-            "Expired": self._expired,
-            "Released": self._released,
-            "Corrected": self._corrected,
-            "AlertRaised": self._alert_raised,
+            "CatalogAdopted": self._on_catalog_adopted,
+            "TermOpened": self._on_term_opened,
+            "TermRelisted": self._on_term_relisted,
+            "TermDated": self._on_term_dated,
+            "TermClosed": self._on_term_closed,
+            "FacultyRegistered": self._on_faculty_registered,
+            "ProgramRegistered": self._on_program_registered,
+            "Reserved": self._on_reserved,
+            "Denied": self._on_denied,
+            "Confirmed": self._on_confirmed,
+            "Rejected": self._on_rejected,
+            "Expired": self._on_expired,
+            "Released": self._on_released,
+            "Corrected": self._on_corrected,
+            "AlertRaised": self._on_alert_raised,
         }
 
     @property
@@ -127,14 +127,16 @@ class WriteModel:
 
     def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
         """Yield the confirmed allocations of a term, followed by its pending proposals."""
-        for (faculty_id, request_id), stored in self.confirmed(term):
+        for (faculty_id, request_id), outcome in self.confirmed(term):
             yield CurrentAllocation(
-                faculty_id, request_id, stored.program_id, stored.positions, is_held=False, hours=stored.hours
+                faculty_id, request_id, outcome.program_id, outcome.positions, is_held=False, hours=outcome.hours
             )
         for hold in self.holds.of_term(term):
-            r = hold.reserved
-            positions = r.classrooms + r.labs + r.mobile
-            yield CurrentAllocation(r.faculty_id, hold.request_id, r.program_id, positions, is_held=True, hours=r.times)
+            reserved = hold.reserved
+            positions = reserved.classrooms + reserved.labs + reserved.mobile
+            yield CurrentAllocation(
+                reserved.faculty_id, hold.request_id, reserved.program_id, positions, is_held=True, hours=reserved.times
+            )
 
     def confirmed(
         self, term: Term, faculty_id: int | None = None
@@ -144,28 +146,33 @@ class WriteModel:
         `faculty_id` restricts the result to one faculty.
         """
         for key in term.each_taker():
-            taker = taker_of(key, term.long_ids)
-            if faculty_id in (None, taker[0]):
-                stored = self.finished(*taker)
-                assert stored is not None, "an allocation in an open term has no stored outcome"
-                if not stored.released_seq:
-                    yield taker, stored
+            transaction = taker_of(key, term.long_ids)
+            if faculty_id in (None, transaction[0]):
+                outcome = self.finished(*transaction)
+                assert outcome is not None, "an allocation in an open term has no stored outcome"
+                if not outcome.released_seq:
+                    yield transaction, outcome
 
     def placements(self, taker: TransactionKey) -> tuple[Requirements, Placements]:
         """Return the current requirements and placements of a confirmed, unreleased allocation."""
-        stored = self.finished(*taker)
-        assert stored is not None and stored.ending == outcomes.CONFIRMED and not stored.released_seq
-        split = self._terms_by_number[stored.term].split.get(taker)
-        partial = {} if split is None else {one.room: one for one in split.placements}
-        return stored.fit, tuple(partial.get(one.room, one) for one in initial_placements(stored.rooms, stored.hours))
+        outcome = self.finished(*taker)
+        assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
+        split = self._terms_by_number[outcome.term].split.get(taker)
+        partial_placements = {} if split is None else {placement.room: placement for placement in split.placements}
+        return outcome.fit, tuple(
+            partial_placements.get(placement.room, placement)
+            for placement in initial_placements(outcome.rooms, outcome.hours)
+        )
 
     def occupants(self, term: Term) -> Iterator[tuple[CurrentAllocation, int, Times]]:
         """Yield each room of each allocation and proposal, with the times of its placement."""
         for allocation in self.allocations(term):
             split = term.split.get((allocation.faculty_id, allocation.request_id))
-            partial = {} if split is None else {one.room: one.times for one in split.placements}
+            partial_placements = (
+                {} if split is None else {placement.room: placement.times for placement in split.placements}
+            )
             for room in allocation.positions:
-                yield allocation, room, partial.get(room) or Times.of(allocation.hours)
+                yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
 
     def requested(self, taker: TransactionKey, stored: TransactionOutcome) -> Requirements:
         """Return the requirements with which a request was made, before any amendment."""
@@ -183,11 +190,11 @@ class WriteModel:
         """Apply one event to the state. Raises UnknownEvent."""
         name, version, _, _, body = event
         if version != _VERSIONS.get(name):
-            added = _ADDED.get((name, version))  # fast path, equivalent to the upcaster
-            body = UPCASTER.current(name, version, body) if added is None else body + added
+            added_defaults = _ADDED.get((name, version))  # fast path, equivalent to the upcaster
+            body = UPCASTER.current(name, version, body) if added_defaults is None else body + added_defaults
         self._recorders[name](event, body, seq, ts_us)
 
-    def _catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         catalog_id, *rows = body
         self.catalogs[catalog_id] = msgpack.packb(rows)
 
@@ -211,7 +218,7 @@ class WriteModel:
     def _rows(self, catalog_id: str) -> CatalogRows:
         return CatalogRows(*msgpack.unpackb(self.catalogs[catalog_id], use_list=False))
 
-    def _term_opened(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_term_opened(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         opened = events.TermOpened._make(body)
         assert opened.number == self.terms_ever + 1 and opened.term not in self.closed_terms
         term = Term(opened.term, opened.number, self.catalog(opened.catalog_id))
@@ -221,49 +228,53 @@ class WriteModel:
             term.is_listed, term.opener = True, ()
             self._store_command(event, TermCommandOutcome(seq, term.number, opened.catalog_id))
 
-    def _term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         number, catalog_id, listed_id, _ = body
         term = self._terms_by_number[number]
         self.replaced_catalogs.setdefault(number, []).append((seq, term.catalog.catalog_id))
         term.relist(self.catalog(catalog_id))
         self._store_command(event, TermCommandOutcome(seq, number, listed_id))
 
-    def _term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number[body[0]]
-        allocations = [unsplit_rooms(term, taker, stored) for taker, stored in self.confirmed(term)]
+        allocations = [unsplit_rooms(term, transaction, outcome) for transaction, outcome in self.confirmed(term)]
         allocations += [hold.rooms for hold in self.holds.of_term(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
         if events.is_operator(event.actor):
             self._store_command(event, TermCommandOutcome(seq, term.number, None))
 
-    def _corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         record = events.Corrected._make(body)
         term = self._terms_by_number[record.number]
-        changed, split = [], {}
-        for taker, (fit, placements, _) in allocations_after(record, self.placements).items():
-            stored, hours = self.finished(*taker), fit.times
-            assert stored is not None
-            whole = [one for one in placements if one.times == Times.of(hours)]
-            if len(whole) < len(placements):
-                split[taker] = SplitAllocation(tuple(one for one in placements if one not in whole), is_weekly(hours))
-            after = rooms_of(term, *selection_of(term.catalog, whole), hours)
-            changed.append((unsplit_rooms(term, taker, stored), after, taker))
-            if fit != stored.fit:
-                term.requested.setdefault(taker, stored.fit)
-            now = RoomSelection(*selection_of(term.catalog, placements))
-            self.sessions.replace(session_key(*taker), outcomes.pack_corrected(stored._replace(fit=fit), now))
+        room_changes, split = [], {}
+        for transaction, (requirements, placements, _) in allocations_after(record, self.placements).items():
+            outcome, hours = self.finished(*transaction), requirements.times
+            assert outcome is not None
+            full_placements = [placement for placement in placements if placement.times == Times.of(hours)]
+            if len(full_placements) < len(placements):
+                split[transaction] = SplitAllocation(
+                    tuple(placement for placement in placements if placement not in full_placements), is_weekly(hours)
+                )
+            new_rooms = rooms_of(term, *selection_of(term.catalog, full_placements), hours)
+            room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
+            if requirements != outcome.fit:
+                term.requested.setdefault(transaction, outcome.fit)
+            selection = RoomSelection(*selection_of(term.catalog, placements))
+            self.sessions.replace(
+                session_key(*transaction), outcomes.pack_corrected(outcome._replace(fit=requirements), selection)
+            )
         closures = closures_after(record, term.catalog, term.closed_times)
         closed = sum(1 << room for room, times in closures.items() if times == ALWAYS)
-        others = sum(1 << room for room in closures) ^ closed
-        limited = {room: times for room, times in closures.items() if times and times != ALWAYS}
-        term.correct(changed, closed, others, split, limited)
+        reopened = sum(1 << room for room in closures) ^ closed
+        limited_closures = {room: times for room, times in closures.items() if times and times != ALWAYS}
+        term.correct(room_changes, closed, reopened, split, limited_closures)
         self._store_command(event, TermCommandOutcome(seq, term.number, None, record.changes))
 
-    def _store_command(self, event: Event, act: TermCommandOutcome) -> None:
+    def _store_command(self, event: Event, outcome: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
-        self.sessions.add(act.term, act_key(event.actor, event.request_id), outcomes.pack_act(act))
+        self.sessions.add(outcome.term, act_key(event.actor, event.request_id), outcomes.pack_act(outcome))
 
-    def _term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number.pop(body[0])
         del self.terms[term.name]
         self.replaced_catalogs.pop(term.number, None)
@@ -272,26 +283,26 @@ class WriteModel:
             self.shares.end_hold(hold.reserved.faculty_id)
         self.sessions.close_scope(term.number)
         self.shares.forget(term.number)
-        for share in term.opener or ():
-            share.open_terms -= 1
+        for usage in term.opener or ():
+            usage.open_terms -= 1
 
-    def _faculty_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_faculty_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         faculty_id, name = body
         self.faculties[faculty_id] = name
 
-    def _program_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_program_registered(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         faculty_id, program_id, name = body
         program = faculty_id, program_id
-        registered = self.programs.get(program)
-        if registered is None:
+        registered_name = self.programs.get(program)
+        if registered_name is None:
             self.programs[program] = name
             self.shares.of(faculty_id, program_id)[0].programs += 1
-        elif name == registered:
+        elif name == registered_name:
             self.asked_as.pop(program, None)
         else:
             self.asked_as[program] = name
 
-    def _reserved(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_reserved(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         reserved = body if isinstance(body, events.Reserved) else events.Reserved._make(body)
         term = self._terms_by_number[reserved.term]
         rooms = rooms_of(term, reserved.classrooms, reserved.labs, reserved.mobile, reserved.times)
@@ -301,43 +312,43 @@ class WriteModel:
         term.begin(pair)
         self.holds.begin(event.request_id, reserved, term, rooms, seq, ts_us + reserved.hold_ms * 1_000)
 
-    def _denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         denied = events.Denied._make(body)
         pair = self.shares.begin(denied.term, denied.faculty_id, denied.program_id)
         self._terms_by_number[denied.term].begin(pair)
         key = session_key(denied.faculty_id, event.request_id)
         self.sessions.add(denied.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied))
 
-    def _confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         hold = self.holds.end(body[0], event.request_id)
         self.shares.end_hold(body[0])
         key = session_key(body[0], event.request_id)
         hold.term.confirm(hold.rooms, (body[0], event.request_id))
         self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
 
-    def _rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        self._drop(self.holds.end(body[0], event.request_id), outcomes.REJECTED, seq)
+    def _on_rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self._drop_hold(self.holds.end(body[0], event.request_id), outcomes.REJECTED, seq)
 
-    def _expired(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        self._drop(self.holds.end(body[0], event.request_id), outcomes.EXPIRED, seq)
+    def _on_expired(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self._drop_hold(self.holds.end(body[0], event.request_id), outcomes.EXPIRED, seq)
 
-    def _drop(self, hold: Hold, ending: int, seq: int) -> None:
+    def _drop_hold(self, hold: Hold, ending: int, seq: int) -> None:
         hold.term.drop_hold(hold.rooms)
         self.shares.end_hold(hold.reserved.faculty_id)
         key = session_key(hold.reserved.faculty_id, hold.request_id)
         self.sessions.add(hold.term.number, key, outcomes.pack_ended(ending, seq, hold.reserved))
 
-    def _released(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        stored = self.finished(body[0], event.request_id)
-        assert stored is not None and stored.ending == outcomes.CONFIRMED and not stored.released_seq
-        term = self._terms_by_number[stored.term]
-        taker = body[0], event.request_id
-        rooms = unsplit_rooms(term, taker, stored)
-        term.remove_split(taker)
+    def _on_released(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        outcome = self.finished(body[0], event.request_id)
+        assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
+        term = self._terms_by_number[outcome.term]
+        transaction = body[0], event.request_id
+        rooms = unsplit_rooms(term, transaction, outcome)
+        term.remove_split(transaction)
         term.release(rooms)
-        self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, stored))
+        self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
 
-    def _alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+    def _on_alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         code, name = body
         term = self.terms.get(name)
         if term is not None:
@@ -370,8 +381,10 @@ def unsplit_rooms(term: Term, taker: TransactionKey, stored: TransactionOutcome)
     """Return the rooms that a confirmed allocation has at all its times."""
     classrooms, labs, mobile = stored.now or (stored.classrooms, stored.labs, stored.mobile)
     if (split := term.split.get(taker)) is not None:
-        partial = {one.room for one in split.placements}
-        classrooms, labs, mobile = (tuple(room for room in kind if room not in partial) for kind in stored.rooms)
+        partial_placements = {placement.room for placement in split.placements}
+        classrooms, labs, mobile = (
+            tuple(room for room in kind if room not in partial_placements) for kind in stored.rooms
+        )
     return rooms_of(term, classrooms, labs, mobile, stored.hours)
 
 
@@ -385,6 +398,6 @@ def rooms_of(
     catalog = term.catalog
     mask = catalog.mask(classrooms + labs + mobile)
     if catalog.is_joined:
-        lent = catalog.singles(mobile)
-        return RoomSet(mask, catalog.singles(classrooms) + lent, catalog.singles(labs), lent, hours)
+        mobile_count = catalog.singles(mobile)
+        return RoomSet(mask, catalog.singles(classrooms) + mobile_count, catalog.singles(labs), mobile_count, hours)
     return RoomSet(mask, len(classrooms) + len(mobile), len(labs), len(mobile), hours)

@@ -304,7 +304,7 @@ def test_week_one_is_fixed_by_a_booking_for_one_date_but_not_by_weekly_meetings(
 def test_the_checker_reports_dates_that_shift_a_booking(monkeypatch):
     campus = Campus(40)
     campus.book("Exam", "WE 10:00-12:00", weeks=["7"])
-    monkeypatch.setattr("projections.rooms.decisions.term_dates._moved_week_one", lambda *_: None)
+    monkeypatch.setattr("projections.rooms.decisions.term_dates._moved_week_one_reason", lambda *_: None)
     campus.dates(first="2026-08-24")
     assert [one.rule for one in check_rooms(campus.batches)] == ["calendar"]
 
