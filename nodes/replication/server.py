@@ -207,6 +207,7 @@ class Server:
                 case Committed(batches):
                     self._guard.on_committed(batches, now)
                     self.metrics.recent_failovers.on_committed(batches, now)
+                    self.status.recent_epochs.on_committed(batches)
                     self._checkpoints.on_committed(batches, now)
                 case SendMessage():
                     self._links.tell(effect)

@@ -10,6 +10,7 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.process.loop import read_clock
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.digests.manager import DigestManager
+from nodes.replication.recent_epochs import RecentEpochs
 from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer
 from nodes.transport.authenticator import Authenticator
 
@@ -34,6 +35,7 @@ class ServerStatus:
         self._digests = digests
         self._front = front
         self._authenticator = authenticator
+        self.recent_epochs = RecentEpochs()
 
     def describe(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
@@ -62,6 +64,7 @@ class ServerStatus:
             "clock_skew_s": None if skew_us is None else round(skew_us / 1e6, 3),
             "signed": self._checkpoints.signed_seq,
             "state_digest": self._digests.status,
+            "recent_epochs": self.recent_epochs.status,
             **self._front.status(),
         }
 

@@ -26,12 +26,23 @@ Plain = dict[str, Any]
 
 def fetch_status(url: str) -> Plain | None:
     """Return the `/status` of one process, or None if it does not respond within a second."""
-    request = f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n"
     try:  # importing http.client would take longer than all the requests together
         with create_connection(http_address(url), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
-            connection.sendall(request.encode())
-            status = json.loads(answer.read(STATUS_BYTES_MAX).partition(b"\r\n\r\n")[2])
+            connection.sendall(status_request(url))
+            return parse_status(answer.read(STATUS_BYTES_MAX))
     except (OSError, ValueError):
+        return None
+
+
+def status_request(url: str) -> bytes:
+    return f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n".encode()
+
+
+def parse_status(response: bytes) -> Plain | None:
+    """Return the JSON object in an HTTP response, or None if it has none."""
+    try:
+        status = json.loads(response.partition(b"\r\n\r\n")[2])
+    except ValueError:
         return None
     return status if isinstance(status, dict) else None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -18,20 +18,24 @@ from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY
 from nodes.config.file import profile_note
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
-from ops.cluster.directory import config_path, is_cluster, next_config, prepare
+from ops.cluster.console import print_ready, warn
+from ops.cluster.directory import config_in_force, config_path, is_cluster, next_config, prepare
+from ops.cluster.event_monitor import EventMonitor
 from ops.cluster.faculties.control_socket import ControlSocket
 from ops.cluster.faculties.provisioning import FacultyProvisioner
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
-from ops.cluster.prometheus.command import PROGRAM, grafana_command, is_ready, observed_url, program_path
+from ops.cluster.prometheus.command import PROGRAM, is_ready, observed_url, program_path
 from ops.cluster.prometheus.gateway_command import metrics_warning
 from ops.cluster.sample_faculties import faculty_names
 from ops.cluster.status_polling import fetch_status
+from ops.cluster.status_polling import observe as observe_cluster
 from ops.rooms.initial_rooms import first_rooms, refuse_others
 from ops.rooms.options.import_files import faculties_of, room_list_options
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
-from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_command, pasteable_option
-from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable
+from ops.terminal.options import FILE_THERE, directory_option, parent_option
+from ops.terminal.output import JSON, TABLE, output_option, print_json, printable
+from ops.terminal.time_zone import show_times_in
 from ops.web.command import is_in_journal, new_link, page_url, web_warning
 from ops.web.sign_in_codes import link_command
 
@@ -102,6 +106,9 @@ def up(
     the chat are remembered from the first start unless given again; --apart, --restart, --observe, --metrics-listen,
     --no-web and --web-listen apply to one run only.
 
+    While the cluster runs, a line on stderr reports each change of primary, a lost or restored copy of the log, an
+    alert such as a shortage of rooms, and five seconds without a primary.
+
     After Ctrl-C or SIGTERM the exit code is 0, or 130 if the cluster was not ready yet. If all processes
     exit, it is the exit code of the last one.
 
@@ -155,7 +162,7 @@ def up(
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
     unused_profile = None if profile else profile_note(config_path(directory.absolute()), os.environ)
     for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
-        click.echo(note, err=True)
+        warn(note)
     if observe:
         program_path()
     if faculties is not None:
@@ -185,12 +192,17 @@ def up(
             cluster.ready[CHAT] = found_chat(cluster, directory, guests=guests)
             if not guests and _would_leak_links(web_listen) and "links" in cluster.ready[CHAT]:
                 cluster.ready[CHAT] = {**cluster.ready[CHAT], "links": {}}  # guests of an earlier run
+        show_times_in(config.time_zone)
+        monitors = _event_monitors(cluster, directory)
         try:
-            _print_ready(cluster.ready, directory, output)
+            if output == JSON:
+                print_json(cluster.ready)
+            else:
+                print_ready(cluster.ready, directory)
         except StdoutWriteFailed as lost:
-            _warn(f"the ready line was lost: {lost}; the cluster runs")
+            warn(f"the ready line was lost: {lost}; the cluster runs")
         with suppress(KeyboardInterrupt):
-            _watch(cluster, directory, control, restart=restart)
+            _watch(cluster, directory, control, monitors, restart=restart)
 
 
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
@@ -202,7 +214,7 @@ def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
         if number not in running and name not in samples and name != f"Facultad {number}"
     ]  # fmt: skip
     if omitted:
-        _warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")
+        warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")
 
 
 @contextmanager
@@ -214,18 +226,18 @@ def _control_socket(
 
     def add(names: Mapping[int, str]) -> None:
         for faculty in provisioner.add(names):
-            _warn(f"added faculty {faculty.id}, {printable(faculty.name)}, at {faculty.endpoint}")
+            warn(f"added faculty {faculty.id}, {printable(faculty.name)}, at {faculty.endpoint}")
         try:
             provisioner.reload_prometheus()
         except (EsError, OSError) as error:
-            _warn(f"Prometheus will not scrape the new faculties until it is restarted: {error}")
+            warn(f"Prometheus will not scrape the new faculties until it is restarted: {error}")
 
     control = None
     try:
         if cluster.config.application == ROOMS:
             control = ControlSocket(directory.absolute(), add)
     except OSError as error:
-        _warn(f"imports cannot add faculties to this cluster: {error}")
+        warn(f"imports cannot add faculties to this cluster: {error}")
     try:
         yield control
     finally:
@@ -246,7 +258,7 @@ def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
 def _start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
     """Start the metrics gateway. If it exits, the cluster keeps running and `_watch` reports the reason."""
     if is_exposed(address):
-        _warn(metrics_warning(cluster.config, address))
+        warn(metrics_warning(cluster.config, address))
     options = ["--listen", str(address), *(["--chat"] if chat else [])]
     cluster.supervisor.start_beside(METRICS, [METRICS, "--dir", str(directory.absolute()), *options])
 
@@ -263,7 +275,7 @@ def _start_web(cluster: RunningCluster, directory: Path, address: IpAddress | No
     """
     supervisor, url = cluster.supervisor, page_url(cluster.config)
     if is_exposed(address):
-        _warn(web_warning(cluster.config, address))
+        warn(web_warning(cluster.config, address))
     options = [] if address is None else ["--listen", str(address)]
     try:
         supervisor.start_beside(WEB, [WEB, "--dir", str(directory.absolute()), *options])
@@ -276,14 +288,30 @@ def _start_web(cluster: RunningCluster, directory: Path, address: IpAddress | No
             time.sleep(TURN_S)
         if is_in_journal() or _would_leak_links(address):
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
-            _warn(f"`{link_command(directory.absolute())}` prints a sign-in link")
+            warn(f"`{link_command(directory.absolute())}` prints a sign-in link")
         else:
             cluster.ready[WEB] = {"url": new_link(directory.absolute(), cluster.config)}
     except OSError as error:
-        _warn(f"could not create a link to the web interface: {error}; run `{link_command(directory)}`")
+        warn(f"could not create a link to the web interface: {error}; run `{link_command(directory)}`")
 
 
-def _watch(cluster: RunningCluster, directory: Path, control: ControlSocket | None, *, restart: bool) -> None:
+def _event_monitors(cluster: RunningCluster, directory: Path) -> list[EventMonitor]:
+    """Return a monitor for the cluster, and one for its chat, whose own `aulario up` prints only to a log file."""
+    monitors = [EventMonitor(cluster.ready)]
+    if CHAT in cluster.ready and "trouble" not in cluster.ready[CHAT]:
+        chat_config = config_in_force(directory.absolute() / CHAT)
+        monitors.append(EventMonitor(observe_cluster(chat_config), prefix=f"{CHAT}: "))
+    return monitors
+
+
+def _watch(
+    cluster: RunningCluster,
+    directory: Path,
+    control: ControlSocket | None,
+    monitors: Sequence[EventMonitor],
+    *,
+    restart: bool,
+) -> None:
     """Supervise the processes until Ctrl-C. If all exit permanently, raise CommandExit with the last one's exit code.
     """
     supervisor = cluster.supervisor
@@ -292,7 +320,7 @@ def _watch(cluster: RunningCluster, directory: Path, control: ControlSocket | No
     while True:
         ended = supervisor.turn()
         if standby is not None and (replaced := standby.turn(ended)):
-            _warn(replaced)
+            warn(replaced)
             ended = [name for name in ended if name in supervisor.pids()]
         for name in ended:
             _report_exit(cluster, name, restart=restart)
@@ -302,9 +330,11 @@ def _watch(cluster: RunningCluster, directory: Path, control: ControlSocket | No
             before, refused = refused, supervisor.restart()
             for message in refused:
                 if message not in before:
-                    _warn(f"{message}; trying again")
+                    warn(f"{message}; trying again")
         if control is not None:
             control.serve_one()
+        for monitor in monitors:
+            monitor.turn()
         time.sleep(TURN_S)
 
 
@@ -326,46 +356,4 @@ def _report_exit(cluster: RunningCluster, name: str, *, restart: bool) -> None:
         consequence = f"restarting it in {pause_s:g} s"
     else:
         consequence = f"to start it again run `{cluster.supervisor.command_line(name)}`"
-    _warn("; ".join([str(cluster.supervisor.failure(name)), *filter(None, [consequence])]))
-
-
-def _warn(message: str) -> None:
-    """Print to stderr. A full disk or a closed pipe does not stop the cluster."""
-    with suppress(OSError):
-        click.echo(message, err=True)
-
-
-def _print_ready(ready: dict[str, Any], directory: Path, output: str) -> None:
-    if output == JSON:
-        print_json(ready)
-        return
-    servers = ", ".join(f"{each['name']} {each['requests']} ({each['role'] or 'down'})" for each in ready["servers"])
-    faculties = ready["faculties"]
-    ends = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
-    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(ends)])])
-    place = f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
-    click.echo(f"ready: servers {servers}; {place}; {summary}")
-    if "term" in ready:
-        _print_term(ready["term"], directory)
-    if "prometheus" in ready:
-        url = ready["prometheus"]["url"]
-        click.echo(f"prometheus: {url}")
-        click.echo(f"dashboards: {grafana_command(url)}")
-    if WEB in ready:
-        click.echo(f"rooms: {ready[WEB]['url']}")
-    if CHAT in ready:
-        _print_chat(ready[CHAT])
-
-
-def _print_term(term: Mapping[str, Any], directory: Path) -> None:
-    own = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
-    click.echo(f"term: {term['name']}{f', with sample rooms; load yours with `{own}`' if term['sample_rooms'] else ''}")
-
-
-def _print_chat(chat: Mapping[str, Any]) -> None:
-    if "trouble" in chat:
-        click.echo(f"chat: not ready: {chat['trouble']}")
-        return
-    click.echo(f"chat: {count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}")
-    for who, url in chat["links"].items():
-        click.echo(f"  {who:<20} {url}")
+    warn("; ".join([str(cluster.supervisor.failure(name)), *filter(None, [consequence])]))

@@ -1,0 +1,134 @@
+"""The console output of `aulario up`.
+
+In a terminal, long lines are broken to fit. In a pipe or file they stay whole, because scripts read them.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import sys
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final, TextIO
+
+import click
+
+from nodes.config.cluster import CHAT
+from ops.cluster.prometheus.command import grafana_command
+from ops.terminal.options import pasteable_command, pasteable_option
+from ops.terminal.output import count
+from ops.terminal.time_zone import local
+
+EVENT_WIDTH: Final = 100
+INDENT: Final = "  "
+_WORD: Final = re.compile(r"(?:`[^`]*`|\S)+")
+"""A word, or a whole command in backquotes."""
+
+
+def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
+    """Print the addresses and links of a cluster that has become ready."""
+    width = _terminal_width(sys.stdout)
+    click.echo(wrap(_ready_line(ready), width))
+    if "term" in ready:
+        click.echo(wrap(_term_line(ready["term"], directory), width))
+    if "prometheus" in ready:
+        url = ready["prometheus"]["url"]
+        click.echo(f"prometheus: {url}")
+        click.echo(wrap_command(f"dashboards: {grafana_command(url)}", width))
+    if "web" in ready:
+        click.echo(f"rooms: {ready['web']['url']}")
+    if CHAT in ready:
+        _print_chat(ready[CHAT], width)
+
+
+def _ready_line(ready: Mapping[str, Any]) -> str:
+    servers = ", ".join(f"{each['name']} {each['requests']} ({each['role'] or 'down'})" for each in ready["servers"])
+    faculties = ready["faculties"]
+    ends = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
+    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(ends)])])
+    place = f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
+    return f"ready: servers {servers}; {place}; {summary}"
+
+
+def _term_line(term: Mapping[str, Any], directory: Path) -> str:
+    if not term["sample_rooms"]:
+        return f"term: {term['name']}"
+    command = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
+    return f"term: {term['name']}, with sample rooms; load yours with `{command}`"
+
+
+def _print_chat(chat: Mapping[str, Any], width: int | None) -> None:
+    if "trouble" in chat:
+        click.echo(wrap(f"chat: not ready: {chat['trouble']}", width))
+        return
+    click.echo(f"chat: {count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}")
+    for who, url in chat["links"].items():
+        click.echo(f"  {who:<20} {url}")
+
+
+def warn(message: str) -> None:
+    """Print to stderr. A full disk or a closed pipe does not stop the cluster."""
+    with suppress(OSError):
+        click.echo(wrap(message, _terminal_width(sys.stderr)), err=True)
+
+
+def print_event(text: str, ts_us: int | None) -> None:
+    """Print an event to stderr after its time of day, which defaults to now.
+
+    The line is dropped if stderr is a full pipe, since waiting for a reader would stop the supervision of processes.
+    """
+    when = local(time.time_ns() // 1_000 if ts_us is None else ts_us)
+    with suppress(OSError):
+        _, writable, _ = select.select([], [sys.stderr], [], 0)
+        if writable:
+            click.echo(wrap(f"{when:%H:%M:%S} {text}", _terminal_width(sys.stderr) or EVENT_WIDTH), err=True)
+
+
+def wrap(text: str, width: int | None) -> str:
+    """Break text between phrases, or else between words. Commands in backquotes stay whole so that they can be copied.
+    """
+    if width is None or len(text) <= width:
+        return text
+    return "\n".join(_fill(_unbreakable_pieces(text, width - len(INDENT)), width))
+
+
+def wrap_command(command: str, width: int | None) -> str:
+    """Break a shell command before its options, with backslashes."""
+    if width is None:
+        return command
+    continuation = " \\"
+    return f"{continuation}\n".join(_fill(re.split(r" (?=-)", command), width - len(continuation)))
+
+
+def _unbreakable_pieces(text: str, width: int) -> Iterator[str]:
+    """Yield each phrase up to a comma or semicolon, or its words if the phrase is wider than `width`."""
+    phrases: list[list[str]] = [[]]
+    for word in _WORD.findall(text):
+        phrases[-1].append(word)
+        if word.endswith((",", ";")):
+            phrases.append([])
+    for words in filter(None, phrases):
+        phrase = " ".join(words)
+        yield from [phrase] if len(phrase) <= width else words
+
+
+def _fill(pieces: Iterable[str], width: int) -> list[str]:
+    first, *others = pieces
+    lines = [first]
+    for piece in others:
+        if len(lines[-1]) + 1 + len(piece) <= width:
+            lines[-1] += f" {piece}"
+        else:
+            lines.append(INDENT + piece)
+    return lines
+
+
+def _terminal_width(stream: TextIO) -> int | None:
+    try:
+        return os.get_terminal_size(stream.fileno()).columns or None
+    except OSError:
+        return None

@@ -1,0 +1,222 @@
+"""Describe what happens in a running cluster, one line per event, for the console of `aulario up`.
+
+Changes of primary, changes of the in-sync set and alerts are committed events, which the servers list in `/status`.
+Only an outage is inferred from the servers' responses, because nothing can be logged while it lasts.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from ops.cluster.status_polling import Plain
+from ops.cluster.status_subscription import POLL_INTERVAL_S
+from ops.terminal.output import printable
+
+OUTAGE_REPORTED_AFTER_S: Final = 5.0
+"""Longer than a failover takes with any timing profile."""
+
+REJOIN_WITHIN_S: Final = 3.0
+"""A new primary starts alone in the in-sync set. Servers that do not rejoin in this time are reported."""
+
+POLLING_ERROR_S: Final = 1.5
+"""How far an outage measured by polling may exceed the logged one before the logged one is taken to be incomplete."""
+
+ALERT_LINES_MAX: Final = 5
+ALERT_WINDOW_S: Final = 30.0
+ALERT_TEXTS: Final = {
+    "NOT_ENOUGH_ROOMS": "not enough rooms for a request in term {term}",
+    "LABS_EXHAUSTED": "no labs are left in term {term}",
+    "OVERLOAD": "the primary is overloaded and refuses requests",
+}
+
+
+class EventLine(NamedTuple):
+    """A line for the console. `ts_us` is the log time of its event, or None if it describes the present."""
+
+    text: str
+    ts_us: int | None = None
+
+
+class EventReporter:
+    """Turn the statuses of a cluster's servers into lines. It uses no clock or socket.
+
+    Events up to the cluster status `initial` are not reported. Times are seconds since then.
+    """
+
+    def __init__(self, initial: Mapping[str, Any]) -> None:
+        servers = initial["servers"]
+        names = [server["name"] for server in servers]
+        newest = max(servers, key=lambda server: (bool(server["active"]), server["epoch"] or 0))
+        self._primary: str = newest["name"]
+        self._epoch: int = newest["epoch"] or 0
+        self._alert_seq: int = max(server["commit"] or 0 for server in servers)
+        self._copies = None if "engine" in initial else _Copies(names, newest["in_sync"] or ())
+        self._standbys = _Standbys(names) if "engine" in initial else None
+        self._outage = _Outage()
+        self._alert_window_ends_s = 0.0
+        self._alerts_in_window = 0
+
+    def update(self, statuses: Sequence[Plain], now_s: float) -> list[EventLine]:
+        """Return the lines that are due. `statuses` are the responses that have arrived since the last call."""
+        lines: list[EventLine] = []
+        for epoch in _new_events(statuses, "recent_epochs", "epoch", after=self._epoch):
+            lines += self._on_epoch(epoch, now_s)
+        for alert in _new_events(statuses, "recent_alerts", "seq", after=self._alert_seq):
+            lines += self._on_alert(alert, now_s)
+        # A resumed primary briefly claims to serve in its old epoch, and a new one may serve before it lists its epoch.
+        current = [status for status in statuses if status["epoch"] == self._epoch or not _is_serving(status)]
+        lines += self._outage.update(current, now_s)
+        if self._copies is not None:
+            lines += self._copies.changes(now_s)
+        if self._standbys is not None:
+            lines += self._standbys.update(current, now_s)
+        return lines
+
+    def _on_epoch(self, epoch: Plain, now_s: float) -> Iterator[EventLine]:
+        previous_primary = self._primary
+        self._primary, self._epoch = epoch["primary"], epoch["epoch"]
+        if epoch["cause"] not in ("shrink", "grow"):
+            yield EventLine(_takeover_text(epoch, previous_primary, self._outage.end(now_s)), epoch["ts_us"])
+        if self._copies is not None:
+            self._copies.on_epoch(epoch, previous_primary, now_s)
+            yield from self._copies.changes(now_s)
+
+    def _on_alert(self, alert: Plain, now_s: float) -> Iterator[EventLine]:
+        self._alert_seq = alert["seq"]
+        if now_s >= self._alert_window_ends_s:
+            self._alert_window_ends_s = now_s + ALERT_WINDOW_S
+            self._alerts_in_window = 0
+        self._alerts_in_window += 1
+        if self._alerts_in_window <= ALERT_LINES_MAX:
+            template = ALERT_TEXTS.get(alert["code"], "{code}")
+            text = template.format(code=alert["code"], term=printable(alert["term"] or ""))
+            yield EventLine(f"alert: {text} (seq {alert['seq']})", alert["ts_us"])
+        elif self._alerts_in_window == ALERT_LINES_MAX + 1:
+            pause_s = math.ceil(self._alert_window_ends_s - now_s)
+            yield EventLine(f"alert: further alerts are only recorded in the log for the next {pause_s} s")
+
+
+def _new_events(statuses: Iterable[Plain], listing: str, position: str, *, after: int) -> list[Plain]:
+    """Return the events in any server's `listing` whose field `position` exceeds `after`, each once and in order."""
+    events = {event[position]: event for status in statuses for event in status.get(listing, ())}
+    return [events[number] for number in sorted(events) if number > after]
+
+
+def _is_serving(status: Plain) -> bool:
+    return status["active"] and not status["waits_for"]
+
+
+def _takeover_text(epoch: Plain, previous_primary: str, polled_outage_s: float) -> str:
+    logged_s = (epoch["silence_ms"] + epoch["promote_ms"]) / 1_000
+    cause = "restart" if epoch["cause"] == "start" else epoch["cause"]
+    # A server logs only the silence since it started, so its figure is too low if it was down itself.
+    if cause != "restart" and polled_outage_s <= logged_s + POLLING_ERROR_S:
+        duration = f"{logged_s:.2f} s after the last heartbeat from {previous_primary}"
+    else:
+        duration = f"after about {max(polled_outage_s, 1):.0f} s without a primary"
+    return f"{cause}: server {epoch['primary']} is primary, {duration} (epoch {epoch['epoch']})"
+
+
+def _servers(names: Iterable[str]) -> str:
+    *others, last = sorted(names)
+    return f"servers {', '.join(others)} and {last}" if others else f"server {last}"
+
+
+class _Outage:
+    """Track how long no server has been able to answer requests."""
+
+    def __init__(self) -> None:
+        self._last_served_s = 0.0
+        self._is_reported = False
+        self._waiting: dict[str, Plain] = {}
+
+    def end(self, now_s: float) -> float:
+        """Record that a primary serves. Return the length of the outage, accurate to about one polling interval."""
+        # On average, polling notices both the start and the end of an outage half an interval off.
+        length_s = max(now_s - self._last_served_s - POLL_INTERVAL_S, 0.0)
+        self._last_served_s = now_s
+        self._is_reported = False
+        self._waiting.clear()
+        return length_s
+
+    def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
+        for status in statuses:
+            self._waiting.pop(status["name"], None)
+            if status["waits_for"]:
+                self._waiting[status["name"]] = status
+            if _is_serving(status):
+                was_reported = self._is_reported
+                length_s = self.end(now_s)
+                if was_reported:
+                    yield EventLine(f"server {status['name']} answers requests again, after about {length_s:.0f} s")
+        if not self._is_reported and now_s - self._last_served_s >= OUTAGE_REPORTED_AFTER_S + POLL_INTERVAL_S:
+            self._is_reported = True
+            yield EventLine(self._description())
+
+    def _description(self) -> str:
+        duration = f"for {OUTAGE_REPORTED_AFTER_S:g} s"
+        if not self._waiting:
+            return f"no primary {duration}; `aulario status` shows which servers are down"
+        status = max(self._waiting.values(), key=lambda server: server["active"])
+        problem = "no commits" if status["active"] else "no primary"
+        return f"{problem} {duration}; server {status['name']}: {printable(status['waits_for'])}"
+
+
+class _Copies:
+    """Track the in-sync set: the servers that store every new event."""
+
+    def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
+        self._reported = self._expected = frozenset(servers)
+        self._in_sync = frozenset(in_sync)
+        self._rejoin_by_s = REJOIN_WITHIN_S
+        self._changed_us: int | None = None
+
+    def on_epoch(self, epoch: Plain, previous_primary: str, now_s: float) -> None:
+        self._in_sync = frozenset(epoch["in_sync"])
+        self._changed_us = epoch["ts_us"]
+        if epoch["cause"] == "shrink":
+            self._expected = self._in_sync
+        elif epoch["cause"] != "grow":
+            failed = {previous_primary} if epoch["cause"] == "failover" else set()
+            self._expected = self._reported - failed
+            self._rejoin_by_s = now_s + REJOIN_WITHIN_S
+
+    def changes(self, now_s: float) -> Iterator[EventLine]:
+        if now_s < self._rejoin_by_s and not self._expected <= self._in_sync:
+            return
+        before, after = self._reported, self._in_sync
+        if before == after or not after:
+            return
+        self._reported = after
+        if len(after) == 1:
+            text = f"second copy lost: only {_servers(after)} stores new events"
+        elif len(before) == 1:
+            text = f"second copy is back: {_servers(after)} store new events"
+        elif lost := before - after:
+            text = f"copy on {_servers(lost)} lost: {_servers(after)} store new events"
+        else:
+            text = f"copy on {_servers(after - before)} is back: {_servers(after)} store new events"
+        yield EventLine(text, self._changed_us)
+
+
+class _Standbys:
+    """Track which servers could take over if NATS stores the log, in which case there is no in-sync set."""
+
+    def __init__(self, servers: Iterable[str]) -> None:
+        self._last_ready_s = dict.fromkeys(servers, 0.0)
+        self._lost: set[str] = set()
+
+    def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
+        for status in statuses:
+            name = status["name"]
+            if status["ready"]:
+                self._last_ready_s[name] = now_s
+                if name in self._lost:
+                    self._lost.remove(name)
+                    yield EventLine(f"server {name} is back and in sync with the log in NATS")
+        for name, ready_s in self._last_ready_s.items():
+            if name not in self._lost and now_s - ready_s >= REJOIN_WITHIN_S:
+                self._lost.add(name)
+                yield EventLine(f"server {name} is down or not in sync with the log in NATS, and cannot take over")
