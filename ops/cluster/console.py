@@ -5,7 +5,6 @@ In a terminal, long lines are broken to fit. In a pipe or file they stay whole, 
 
 from __future__ import annotations
 
-import os
 import re
 import select
 import sys
@@ -13,7 +12,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final, TextIO
+from typing import Any, Final
 
 import click
 
@@ -22,6 +21,7 @@ from ops.cluster.prometheus.command import grafana_command
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from ops.terminal.time_zone import local
+from ops.terminal.wrapping import terminal_width
 
 EVENT_WIDTH: Final = 100
 INDENT: Final = "  "
@@ -31,7 +31,7 @@ _WORD: Final = re.compile(r"(?:`[^`]*`|\S)+")
 
 def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
     """Print the addresses and links of a cluster that has become ready."""
-    width = _terminal_width(sys.stdout)
+    width = terminal_width()
     click.echo(wrap(_ready_line(ready), width))
     if "term" in ready:
         click.echo(wrap(_term_line(ready["term"], directory), width))
@@ -73,7 +73,7 @@ def _print_chat(chat: Mapping[str, Any], width: int | None) -> None:
 def warn(message: str) -> None:
     """Print to stderr. A full disk or a closed pipe does not stop the cluster."""
     with suppress(OSError):
-        click.echo(wrap(message, _terminal_width(sys.stderr)), err=True)
+        click.echo(wrap(message, terminal_width(err=True)), err=True)
 
 
 def print_event(text: str, ts_us: int | None) -> None:
@@ -85,7 +85,7 @@ def print_event(text: str, ts_us: int | None) -> None:
     with suppress(OSError):
         _, writable, _ = select.select([], [sys.stderr], [], 0)
         if writable:
-            click.echo(wrap(f"{when:%H:%M:%S} {text}", _terminal_width(sys.stderr) or EVENT_WIDTH), err=True)
+            click.echo(wrap(f"{when:%H:%M:%S} {text}", terminal_width(err=True) or EVENT_WIDTH), err=True)
 
 
 def wrap(text: str, width: int | None) -> str:
@@ -125,10 +125,3 @@ def _fill(pieces: Iterable[str], width: int) -> list[str]:
         else:
             lines.append(INDENT + piece)
     return lines
-
-
-def _terminal_width(stream: TextIO) -> int | None:
-    try:
-        return os.get_terminal_size(stream.fileno()).columns or None
-    except OSError:
-        return None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import os
+import re
 import select
 import shlex
 import shutil
@@ -249,7 +250,7 @@ def test_a_restart_that_cannot_be_written_down_ends_nothing_and_is_written_down_
         assert pids(status(tmp_path))[:3] == pids(ready)[:3], "nothing else was stopped"
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
-        assert process.stderr.read() == "", "a trouble that lasts is said once"
+        assert without_events(process.stderr.read()) == "", "a trouble that lasts is said once"
 
 
 def test_what_says_that_a_process_was_killed_says_how_it_is_started_again(tmp_path: Path) -> None:
@@ -309,14 +310,18 @@ def test_a_ready_line_that_is_lost_stops_no_cluster(tmp_path: Path) -> None:
 
 
 def lines_up_to(stream: IO[str], ending: str) -> list[str]:
-    """What is written up to a line that ends so, in time."""
+    """Read until the last line has the given ending. Cluster events, which start with a time, are left out."""
     written = ""
-    while not written.endswith(f"{ending}\n"):
+    while not without_events(written).endswith(f"{ending}\n"):
         assert select.select([stream], [], [], WITHIN_S)[0], written
         piece = os.read(stream.fileno(), 65_536).decode()
         assert piece, written
         written += piece
-    return written.splitlines()
+    return without_events(written).splitlines()
+
+
+def without_events(console: str) -> str:
+    return re.sub(r"(?m)^\d\d:\d\d:\d\d .*\n(  .*\n)*", "", console)
 
 
 def test_demo_keeps_every_promise_through_a_killed_primary(tmp_path: Path) -> None:
