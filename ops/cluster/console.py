@@ -9,7 +9,7 @@ import re
 import select
 import sys
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -21,20 +21,17 @@ from ops.cluster.prometheus.command import grafana_command
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from ops.terminal.time_zone import local
-from ops.terminal.wrapping import terminal_width
+from ops.terminal.wrapping import echo, terminal_width
 
-EVENT_WIDTH: Final = 100
 INDENT: Final = "  "
-_WORD: Final = re.compile(r"(?:`[^`]*`|\S)+")
-"""A word, or a whole command in backquotes."""
 
 
 def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
     """Print the addresses and links of a cluster that has become ready."""
     width = terminal_width()
-    click.echo(wrap(_ready_line(ready), width))
+    click.echo(wrap_list(_ready_line(ready), width))
     if "term" in ready:
-        click.echo(wrap(_term_line(ready["term"], directory), width))
+        echo(_term_line(ready["term"], directory))
     if "prometheus" in ready:
         url = ready["prometheus"]["url"]
         click.echo(f"prometheus: {url}")
@@ -42,7 +39,7 @@ def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
     if "web" in ready:
         click.echo(f"rooms: {ready['web']['url']}")
     if CHAT in ready:
-        _print_chat(ready[CHAT], width)
+        _print_chat(ready[CHAT])
 
 
 def _ready_line(ready: Mapping[str, Any]) -> str:
@@ -61,9 +58,9 @@ def _term_line(term: Mapping[str, Any], directory: Path) -> str:
     return f"term: {term['name']}, with sample rooms; load yours with `{command}`"
 
 
-def _print_chat(chat: Mapping[str, Any], width: int | None) -> None:
+def _print_chat(chat: Mapping[str, Any]) -> None:
     if "trouble" in chat:
-        click.echo(wrap(f"chat: not ready: {chat['trouble']}", width))
+        echo(f"chat: not ready: {chat['trouble']}")
         return
     click.echo(f"chat: {count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}")
     for who, url in chat["links"].items():
@@ -73,7 +70,7 @@ def _print_chat(chat: Mapping[str, Any], width: int | None) -> None:
 def warn(message: str) -> None:
     """Print to stderr. A full disk or a closed pipe does not stop the cluster."""
     with suppress(OSError):
-        click.echo(wrap(message, terminal_width(err=True)), err=True)
+        echo(message, err=True)
 
 
 def print_event(text: str, ts_us: int | None) -> None:
@@ -85,15 +82,14 @@ def print_event(text: str, ts_us: int | None) -> None:
     with suppress(OSError):
         _, writable, _ = select.select([], [sys.stderr], [], 0)
         if writable:
-            click.echo(wrap(f"{when:%H:%M:%S} {text}", terminal_width(err=True) or EVENT_WIDTH), err=True)
+            echo(f"{when:%H:%M:%S} {text}", err=True)
 
 
-def wrap(text: str, width: int | None) -> str:
-    """Break text between phrases, or else between words. Commands in backquotes stay whole so that they can be copied.
-    """
-    if width is None or len(text) <= width:
+def wrap_list(text: str, width: int | None) -> str:
+    """Break text only after commas and semicolons, so that each address stays next to its name."""
+    if width is None:
         return text
-    return "\n".join(_fill(_unbreakable_pieces(text, width - len(INDENT)), width))
+    return "\n".join(_fill(re.split(r"(?<=[,;]) ", text), width))
 
 
 def wrap_command(command: str, width: int | None) -> str:
@@ -102,18 +98,6 @@ def wrap_command(command: str, width: int | None) -> str:
         return command
     continuation = " \\"
     return f"{continuation}\n".join(_fill(re.split(r" (?=-)", command), width - len(continuation)))
-
-
-def _unbreakable_pieces(text: str, width: int) -> Iterator[str]:
-    """Yield each phrase up to a comma or semicolon, or its words if the phrase is wider than `width`."""
-    phrases: list[list[str]] = [[]]
-    for word in _WORD.findall(text):
-        phrases[-1].append(word)
-        if word.endswith((",", ";")):
-            phrases.append([])
-    for words in filter(None, phrases):
-        phrase = " ".join(words)
-        yield from [phrase] if len(phrase) <= width else words
 
 
 def _fill(pieces: Iterable[str], width: int) -> list[str]:

@@ -15,7 +15,7 @@ from nodes.process.parent_death import die_with_parent
 from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
 from ops.lab.scratch_directory import free_base_port
-from tests.process.running_cluster import WITHIN_S, environ, wait_for
+from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
 
 HOME: Final = "/srv/aulario"
 """Where the reader of a page is."""
@@ -39,6 +39,7 @@ class Shown(NamedTuple):
 
 def shown_in(text: str) -> Iterator[Shown]:
     """Every command after a `$` in the code blocks."""
+    text = re.sub(r"(?m)^ready: .*[,;]\n(  .*\n)+", lambda lines: lines[0].replace("\n  ", " "), text)  # as in a pipe
     for block in re.findall(r"^```\w*\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for session in re.findall(r"^\$ (.*\n(?:(?!\$ ).*\n)*)", block, re.MULTILINE):
             command, _, output = session.partition("\n")
@@ -105,7 +106,7 @@ class Reader:
         self._staying.append(process)
 
         def is_over() -> bool:
-            lines = terminal.read_text().splitlines()
+            lines = without_events(terminal.read_text()).splitlines()
             told = [line for line in lines if not line.startswith("{")]
             return len(told) >= output.count("\n") if output else "started" in " ".join(lines)
 
@@ -113,7 +114,8 @@ class Reader:
         if output.startswith("Error: "):
             assert process.wait(WITHIN_S) != 0
             self._staying.remove(process)
-        return "".join(line for line in terminal.read_text().splitlines(keepends=True) if not line.startswith("{"))
+        lines = without_events(terminal.read_text()).splitlines(keepends=True)
+        return "".join(line for line in lines if not line.startswith("{"))
 
 
 def is_signed(http: str) -> bool:

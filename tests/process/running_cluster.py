@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -60,6 +61,11 @@ def environ(settings: Mapping[str, str] | None = None) -> dict[str, str]:
     return {**clean, "NO_COLOR": "1", "TZ": "UTC", "PYTHONPATH": str(REPOSITORY), **(settings or {})}
 
 
+def without_events(console: str) -> str:
+    """Remove the lines of `aulario up` that start with a time. A busy machine can cause such events at any moment."""
+    return re.sub(r"(?m)^\d\d:\d\d:\d\d .*\n", "", console)
+
+
 def spawn(*arguments: object, settings: Mapping[str, str] | None = None, stderr: Path) -> subprocess.Popen[str]:
     """A command that goes on running; it ends when this process does, however that ends."""
     with stderr.open("ab") as said:
@@ -105,8 +111,8 @@ class RunningCluster:
         self.ready = json.loads(line)
 
     def said(self) -> str:
-        """What `up` wrote to stderr."""
-        return self.directory.with_suffix(".stderr").read_text()
+        """What `up` wrote to stderr, except cluster events."""
+        return without_events(self.directory.with_suffix(".stderr").read_text())
 
     def stop(self) -> int:
         """End everything; give `up`'s exit code."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 import json
 import os
-import re
 import select
 import shlex
 import shutil
@@ -24,15 +23,13 @@ from nodes.config.cluster import BASE_PORTS
 from ops.cluster.directory import prepare, read_processes
 from ops.cluster.status_polling import fetch_status, unreadiness
 from ops.lab.scratch_directory import free_base_port
-from tests.process.running_cluster import wait_for
+from tests.process.running_cluster import wait_for, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 
 
 @contextmanager
-def up(
-    directory: Path, *options: str, pages: bool = False
-) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
+def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
     """A cluster that is up, with its ready line."""
     command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
     process = subprocess.Popen(
@@ -318,10 +315,6 @@ def lines_up_to(stream: IO[str], ending: str) -> list[str]:
         assert piece, written
         written += piece
     return without_events(written).splitlines()
-
-
-def without_events(console: str) -> str:
-    return re.sub(r"(?m)^\d\d:\d\d:\d\d .*\n(  .*\n)*", "", console)
 
 
 def test_demo_keeps_every_promise_through_a_killed_primary(tmp_path: Path) -> None:

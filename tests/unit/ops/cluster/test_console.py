@@ -7,18 +7,14 @@ import shlex
 import sys
 from contextlib import suppress
 
-from ops.cluster.console import print_event, wrap, wrap_command
+from ops.cluster.console import print_event, wrap_command, wrap_list
 from ops.cluster.prometheus.command import grafana_command
 
 
-def test_text_is_broken_between_phrases_and_a_command_stays_whole():
-    text = "server-a was killed; to start it again run `aulario server a --dir 'one, two'`"
-    assert wrap(text, None) == wrap(text, len(text)) == text
-    assert wrap(text, 60).splitlines() == [
-        "server-a was killed;",
-        "  to start it again run `aulario server a --dir 'one, two'`",
-    ]
-    assert wrap(text, 30).splitlines()[-1] == "  `aulario server a --dir 'one, two'`"
+def test_ready_line_is_broken_between_addresses_and_only_in_a_terminal():
+    text = "ready: servers a tcp://a (primary), b tcp://b (backup); witness tcp://w"
+    assert wrap_list(text, None) == wrap_list(text, len(text)) == text
+    assert wrap_list(text, 65) == "ready: servers a tcp://a (primary), b tcp://b (backup);\n  witness tcp://w"
 
 
 def test_wrapped_grafana_command_has_the_same_arguments():
