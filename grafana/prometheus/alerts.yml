@@ -121,6 +121,28 @@ groups:
           description: "Service continues, but failover is impossible: it stops if an in-sync server fails now."
           runbook_url: docs/alerts.md#witnessmissing
 
+      - alert: NoFaculty
+        expr: |
+          sum by (cluster) (up{job="aulario-faculty"}) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "No faculty of cluster {{ $labels.cluster }} responds"
+          description: "Programs cannot request rooms until their faculty runs again."
+          runbook_url: docs/alerts.md#nofaculty
+
+      - alert: FacultyMissing
+        expr: |
+          up{job="aulario-faculty"} == 0 and on (cluster) sum by (cluster) (up{job="aulario-faculty"}) > 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} of cluster {{ $labels.cluster }} does not respond"
+          description: "Its programs cannot request rooms. Other faculties are not affected."
+          runbook_url: docs/alerts.md#facultymissing
+
       - alert: EngineMissing
         expr: |
           rsm_engine_up == 0 unless on (cluster, instance) up == 0
@@ -146,7 +168,7 @@ groups:
           severity: warning
         annotations:
           summary: "A failover of cluster {{ $labels.cluster }} took {{ $value | humanizeDuration }}"
-          description: "Measured from the old primary's last beacon until the new primary served requests."
+          description: "Measured from the old primary's last beacon until the new primary could serve."
           runbook_url: docs/alerts.md#failoverslow
 
       - alert: FailoverFlapping

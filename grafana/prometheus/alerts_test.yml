@@ -314,6 +314,50 @@ tests:
       - alertname: WitnessMissing
         eval_time: 90s
         exp_alerts: []
+  - name: "FacultyMissing and NoFaculty: one faculty stops, then the other, then both return"
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c", instance="faculty-1", job="aulario-faculty"}'
+        values: "1+0x3 0+0x11 1+0x4"
+      - series: 'up{cluster="c", instance="faculty-2", job="aulario-faculty"}'
+        values: "1+0x11 0+0x3 1+0x4"
+      - series: 'up{cluster="other", instance="faculty-1", job="aulario-faculty"}'
+        values: "1+0x20"
+    alert_rule_test:
+      - alertname: FacultyMissing
+        eval_time: 75s
+        exp_alerts: []
+      - alertname: FacultyMissing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              instance: "faculty-1"
+              job: "aulario-faculty"
+              severity: "warning"
+            exp_annotations:
+              description: "Its programs cannot request rooms. Other faculties are not affected."
+              runbook_url: "docs/alerts.md#facultymissing"
+              summary: "faculty-1 of cluster c does not respond"
+      - alertname: NoFaculty
+        eval_time: 3m
+        exp_alerts: []
+      - alertname: NoFaculty
+        eval_time: 210s
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Programs cannot request rooms until their faculty runs again."
+              runbook_url: "docs/alerts.md#nofaculty"
+              summary: "No faculty of cluster c responds"
+      - alertname: FacultyMissing
+        eval_time: 210s
+        exp_alerts: []
+      - alertname: NoFaculty
+        eval_time: 4m
+        exp_alerts: []
   - name: "EngineMissing: a server without it"
     interval: 5s
     input_series:
@@ -361,7 +405,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Measured from the old primary's last beacon until the new primary served requests."
+              description: "Measured from the old primary's last beacon until the new primary could serve."
               runbook_url: "docs/alerts.md#failoverslow"
               summary: "A failover of cluster c took 4s"
   - name: "FailoverSlow: half a second, and a client that came late"
@@ -1066,7 +1110,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Measured from the old primary's last beacon until the new primary served requests."
+              description: "Measured from the old primary's last beacon until the new primary could serve."
               runbook_url: "docs/alerts.md#failoverslow"
               summary: "A failover of cluster c took 4s"
       - alertname: FailoverSlow

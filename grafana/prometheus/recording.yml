@@ -44,6 +44,53 @@ groups:
             unless on (cluster, instance) up == 0
           )
 
+      # The end of each server's log. A server that does not respond keeps its last value while it is a target.
+      - record: cluster_instance:rsm_head_seq:last
+        expr: |
+          max by (cluster, instance) (rsm_head_seq)
+          or cluster_instance:rsm_head_seq:last and on (cluster, instance) up
+
+      # Events that a server lacks, according to the other servers: one that is down or cut off cannot report its lag.
+      # Servers are scraped at different times, so one that responds is compared with what was committed earlier.
+      - record: cluster_instance:rsm_missed_events:estimate
+        expr: |
+          (
+            max by (cluster) (cluster_instance:rsm_head_seq:last)
+              - on (cluster) group_right () cluster_instance:rsm_head_seq:last and on (cluster, instance) up == 0
+            or max by (cluster) (min_over_time(rsm_commit_seq[20s]))
+              - on (cluster) group_right () cluster_instance:rsm_head_seq:last
+          ) > 0
+
+      # Unix time at which the estimate above appeared.
+      - record: cluster_instance:rsm_missed_since_seconds:estimate
+        expr: |
+          cluster_instance:rsm_missed_since_seconds:estimate and cluster_instance:rsm_missed_events:estimate
+          or 0 * cluster_instance:rsm_missed_events:estimate + time()
+
+      # Each backup's lag in events: its own report or the estimate, whichever is greater.
+      - record: cluster_instance:rsm_replication_lag_events:max
+        expr: |
+          max by (cluster, instance) (
+            rsm_replication_lag_events and on (cluster, instance) rsm_role{role="backup"} == 1
+              unless on (cluster, instance) up == 0
+            or cluster_instance:rsm_missed_events:estimate
+          )
+
+      # The same in seconds.
+      - record: cluster_instance:rsm_replication_lag_seconds:max
+        expr: |
+          max by (cluster, instance) (
+            rsm_replication_lag_seconds and on (cluster, instance) rsm_role{role="backup"} == 1
+              unless on (cluster, instance) up == 0
+            or time() - cluster_instance:rsm_missed_since_seconds:estimate
+          )
+
+      # Messages in each store of a messenger. A store that does not respond keeps its last value while it is a target.
+      - record: cluster_instance:chat_messages:last
+        expr: |
+          max by (cluster, instance) (chat_messages)
+          or cluster_instance:chat_messages:last and on (cluster, instance) up
+
       # 99th percentile of the time of one durable log write.
       - record: cluster_instance:rsm_fsync_seconds:p99_5m
         expr: |
@@ -96,10 +143,18 @@ groups:
             or round(increase(aulario_holds_expired_total[5m]))
           )
 
-      # Rooms by state, according to the primary.
+      # The epoch of each responding server that reports the primary role.
+      - record: cluster_instance:rsm_epoch:primary
+        expr: |
+          max by (cluster, instance) (
+            rsm_epoch and on (cluster, instance) rsm_role{role="primary"} == 1
+            unless on (cluster, instance) up == 0
+          )
+
+      # Rooms by state, according to the primary with the newest epoch. A replaced primary that was frozen or cut off
+      # still reports its role and its old counts.
       - record: cluster:aulario_rooms:primary
         expr: |
           max by (cluster, term, kind, state) (
-            aulario_rooms and on (cluster, instance) rsm_role{role="primary"} == 1
-            unless on (cluster, instance) up == 0
+            aulario_rooms and on (cluster, instance) topk by (cluster) (1, cluster_instance:rsm_epoch:primary)
           )

@@ -117,6 +117,8 @@ class ReplicaMetrics(Collector):
 
     def _collect_roles(self) -> Iterator[Metric]:
         replica, register = self._replica, self._replica.node.register
+        # Read the epoch first: a primary that steps down during the scrape must not appear to lead the new epoch.
+        epoch = replica.node.epoch
         own = "primary" if replica.leading is not None else "backup"
         role = GaugeMetricFamily(
             "rsm_role", "1 for this server's current role: primary or backup.", labels=["node", "role"]
@@ -132,7 +134,7 @@ class ReplicaMetrics(Collector):
         yield self._gauge(
             "rsm_role_changed_timestamp_seconds", "Unix time of the last role change.", self._role_changed_us / 1e6
         )
-        yield self._gauge("rsm_epoch", "Latest epoch known to this server; never decreases.", replica.node.epoch)
+        yield self._gauge("rsm_epoch", "Latest epoch known to this server; never decreases.", epoch)
         if (skew_us := replica.clock_skew_us(read_clock())) is not None:
             yield self._gauge(
                 "rsm_clock_skew_seconds",
