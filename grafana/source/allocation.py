@@ -9,6 +9,8 @@ from grafana.source.panels import (
     COUNT,
     FAIR,
     GOOD,
+    MISSING,
+    NEUTRAL,
     PER_SECOND,
     SECONDS,
     SHARE,
@@ -21,6 +23,7 @@ from grafana.source.panels import (
     stat,
 )
 from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
+from grafana.source.shared import FIRING_ALERTS, STATUS_COLORS
 
 
 def _rooms(matchers: str, by: str = "cluster") -> str:
@@ -33,144 +36,155 @@ def _results_in_range(matchers: str) -> str:
     return f"sum by (cluster) ({events('aulario_results_total', matchers, '$__range', '$__range_s')})"
 
 
-_NOW: Final = Row(
-    "Now",
-    (
-        stat(
-            "Results", "Results returned to programs per second, over the last minute.", PER_SECOND,
-            while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", FACULTIES),
-        ),
-        stat(
-            "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
-            _results_in_range(f'{FACULTIES}, status="ACCEPTED"') + f" / {_results_in_range(FACULTIES)}",
-            Limit(None, FAIR), Limit(0.8, GOOD), no_data="No requests",
-        ),
-        stat(
-            "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
-            while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", FACULTIES),
-            Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data="No requests",
-        ),
-        stat(
-            "In progress", "Transactions that faculties have started and not finished.", COUNT,
-            f"sum by (cluster) ({current('aulario_inflight', FACULTIES)})", Limit(None, GOOD), Limit(5_000, FAIR),
-        ),
-        stat(
-            "Free labs", "Free labs in the selected terms.", COUNT,
-            _rooms('kind="lab", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(10, GOOD),
-        ),
-        stat(
-            "Free classrooms", "Free classrooms in the selected terms.", COUNT,
-            _rooms('kind="classroom", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(50, GOOD),
-        ),
-    ),
-)  # fmt: skip
-
-
 def _leg(leg: str, title: str, description: str, matchers: str) -> Panel:
     queries = quantiles("aulario_request_seconds", f'{matchers}, leg="{leg}"', "cluster, pattern", "{{pattern}}")
     limits = (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD))
-    return Panel(title, description, SECONDS, queries, limits, Kind.POINTS, 8)
+    return Panel(
+        title, description, SECONDS, queries, limits, Kind.POINTS, no_data="No results", ranked=True, log_scale=True
+    )
 
 
 def _proposal_leg(leg: str, title: str, description: str, matchers: str) -> Panel:
     description += " Requests that take one round trip have no proposal and are not included."
-    return _leg(leg, title, description, matchers)._replace(width=6, no_data="No proposals")
+    return _leg(leg, title, description, matchers)._replace(no_data="No proposals: one round trip needs none")
 
 
-_LATENCY: Final = Row(
-    "Latency",
-    (
-        _leg("program", "Whole request", "From a program's request to its result, at the faculty.", FACULTIES),
-        _leg("sol_res", "Request to result", "From SOL to RES, at the faculty.", FACULTIES),
-        _leg(
-            "sol_res", "Request to result, at the server",
-            "From receiving SOL to sending RES, without a proposal: one round trip, denials and retries.", SERVERS,
-        ),
-        _proposal_leg("sol_prop", "Request to proposal", "From SOL to PROP, at the faculty.", FACULTIES),
-        _proposal_leg("ack_res", "Answer to result", "From ACK to RES, at the faculty.", FACULTIES),
-        _proposal_leg("sol_prop", "Request to proposal, at the server", "From receiving SOL to sending PROP.", SERVERS),
-        _proposal_leg("ack_res", "Answer to result, at the server", "From receiving ACK to sending RES.", SERVERS),
-    ),
-)  # fmt: skip
-
-
-def _throughput(title: str, label: str, legend: str, names: str | None = None) -> Panel:
+def _throughput(title: str, label: str, legend: str, names: str | None = None, width: int = 12) -> Panel:
     """Plot results per second by `label`. `names` is an info metric that adds a `name` to the series that have one."""
     rates = f"sum by (cluster, {label}) (rate(aulario_results_total{{{FACULTIES}}}{WINDOW}))"
     if names is not None:
-        on, info = f"on (cluster, {label})", f"topk by (cluster, {label}) (1, {names}{{{FACULTIES}}})"
+        last_known = f"last_over_time({names}{{{FACULTIES}}}{WINDOW})"  # a rate outlasts a failed scrape
+        on, info = f"on (cluster, {label})", f"topk by (cluster, {label}) (1, {last_known})"
         rates = f"{rates} * {on} group_left (name) {info} or {on} {rates}"
     query = Query(rates, legend)
-    return Panel(title, "Results returned to programs per second.", PER_SECOND, (query,), kind=Kind.STACK, width=8)
-
-
-_RESULTS: Final = Row(
-    "Results",
-    (
-        Panel(
-            "Results by status", "Results returned to programs, per step.", COUNT,
-            (Query(f"sum by (cluster, status) ({events('aulario_results_total', FACULTIES)})", "{{status}}"),),
-            kind=Kind.BARS, width=8,
-        ),
-        _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
-        _throughput("Throughput by faculty", "faculty", "{{faculty}} {{name}}", "aulario_faculty_info"),
-        Panel(
-            "Refused requests", "Refused without effect: a queue or quota is full, or the server is not the primary.",
-            PER_SECOND,
-            (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
-            (Limit(None, GOOD), Limit(10, BAD)), width=8,
-        ),
-        Panel(
-            "Repeated requests", "Retries that were answered with the original result.", PER_SECOND,
-            (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "{{cluster}}"),), width=8,
-        ),
-        Panel(
-            "In flight", "Unanswered requests at faculties and servers; each process's peak in a step.", COUNT,
-            (Query(f"sum by (cluster, job) ({peak('aulario_inflight')})", "{{job}}"),),
-            (Limit(None, GOOD), Limit(5_000, FAIR)), width=8,
-        ),
-    ),
-)  # fmt: skip
+    description = "Results returned to programs per second."
+    return Panel(title, description, PER_SECOND, (query,), kind=Kind.STACK, width=width, ranked=True)
 
 
 def _rooms_by_state(kind: str, title: str) -> Panel:
     query = Query(_rooms(f'kind="{kind}", state!="mobile"', "cluster, state"), "{{state}}")
     description = "Rooms by state, according to the primary. The states add up to all rooms of this kind."
-    return Panel(title, description, COUNT, (query,), kind=Kind.STACK)
+    colors = {"free": GOOD, "held": FAIR, "confirmed": NEUTRAL, "shared": "purple", "closed": MISSING}
+    return Panel(title, description, COUNT, (query,), kind=Kind.STACK, no_data=_NO_ROOMS, ranked=True, colors=colors)
 
 
-_ROOMS: Final = Row(
-    "Rooms",
+_NO_ROOMS: Final = "No open term, or no primary"
+
+_OVERVIEW: Final = (
+    stat(
+        "Results", "Results returned to programs per second, over the last minute.", PER_SECOND,
+        while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", FACULTIES),
+    ),
+    stat(
+        "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
+        _results_in_range(f'{FACULTIES}, status="ACCEPTED"') + f" / {_results_in_range(FACULTIES)}",
+        Limit(None, FAIR), Limit(0.8, GOOD), no_data="No results",
+    ),
+    stat(
+        "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
+        while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", FACULTIES),
+        Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data="No results",
+    ),
+    stat(
+        "In progress", "Transactions that faculties have started and not finished.", COUNT,
+        f"sum by (cluster) ({current('aulario_inflight', FACULTIES)})", Limit(None, GOOD), Limit(5_000, FAIR),
+    ),
+    stat(
+        "Free labs", "Free labs in the selected terms.", COUNT,
+        _rooms('kind="lab", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(10, GOOD),
+    ),
+    stat(
+        "Free classrooms", "Free classrooms in the selected terms.", COUNT,
+        _rooms('kind="classroom", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(50, GOOD),
+    ),
+    FIRING_ALERTS,
+    _leg("program", "Whole request", "From a program's request to its result, at the faculty.", FACULTIES),
+    Panel(
+        "Results by status", "Results returned to programs, per step.", COUNT,
+        (Query(f"sum by (cluster, status) ({events('aulario_results_total', FACULTIES)})", "{{status}}"),),
+        kind=Kind.BARS, ranked=True, colors=STATUS_COLORS,
+    ),
+    _rooms_by_state("classroom", "Classrooms"),
+    _rooms_by_state("lab", "Labs"),
+)  # fmt: skip
+
+_LOAD: Final = Row(
+    "Load",
     (
-        _rooms_by_state("classroom", "Classrooms"),
-        _rooms_by_state("lab", "Labs"),
+        _throughput("Throughput by faculty", "faculty", "{{faculty}} {{name}}", "aulario_faculty_info", width=24),
+        _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
         Panel(
-            "Mobile labs", "Classrooms lent as labs. They are also counted as classrooms.", COUNT,
-            (Query(_rooms('kind="classroom", state="mobile"', "cluster, term"), "{{term}}"),),
-            (Limit(None, GOOD), Limit(1, FAIR)), width=6,
+            "Refused requests", "Refused without effect: a queue or quota is full, or the server is not the primary.",
+            PER_SECOND,
+            (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
+            (Limit(None, GOOD), Limit(10, BAD)), ranked=True,
         ),
         Panel(
-            "Expired holds", "Proposals that no faculty answered in time, per step.", COUNT,
-            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "{{cluster}}"),),
-            kind=Kind.BARS, width=6,
+            "Repeated requests", "Retries that were answered with the original result.", PER_SECOND,
+            (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "retries"),),
         ),
+        Panel(
+            "In flight", "Unanswered requests at faculties and servers; each process's peak in a step.", COUNT,
+            (Query(f"sum by (cluster, job) ({peak('aulario_inflight')})", "{{job}}"),),
+            (Limit(None, GOOD), Limit(5_000, FAIR)),
+        ),
+    ),
+)  # fmt: skip
+
+_SHORTAGES: Final = Row(
+    "Shortages and limits",
+    (
         Panel(
             "Allocation alerts", "Alerts written to the log, per step.", COUNT,
             (Query(f"max by (cluster, code) ({events('aulario_alerts_total')})", "{{code}}"),),
-            (Limit(None, GOOD), Limit(1, FAIR)), Kind.BARS, 6,
+            kind=Kind.BARS, ranked=True,
+        ),
+        Panel(
+            "Mobile labs", "Classrooms lent as labs. They are also counted as classrooms.", COUNT,
+            (Query(_rooms('kind="classroom", state="mobile"', "cluster, term"), "{{term}}"),),
+            no_data=_NO_ROOMS, ranked=True,
         ),
         Panel(
             "Limits used", "Highest use of each limit of servers and faculties. At 100% requests are refused.", SHARE,
             (Query(f"max by (cluster, bound) ({peak('aulario_bound_used_ratio')})", "{{bound}}"),),
-            (Limit(None, GOOD), Limit(0.8, FAIR), Limit(1, BAD)), width=6,
+            (Limit(None, GOOD), Limit(0.8, FAIR), Limit(1, BAD)), ranked=True,
+        ),
+        Panel(
+            "Expired holds", "Proposals that no faculty answered in time, per step.", COUNT,
+            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "holds"),), kind=Kind.BARS,
         ),
     ),
+)  # fmt: skip
+
+_STAGES: Final = Row(
+    "Latency between faculty and server",
+    (
+        _leg("sol_res", "Request to result", "From SOL to RES, at the faculty.", FACULTIES),
+        _leg(
+            "sol_res", "Request to result, at the server",
+            "From receiving SOL to sending RES, without a proposal: one round trip, denials and retries.", SERVERS,
+        ),
+    ),
+    collapsed=True,
+)  # fmt: skip
+
+_PROPOSALS: Final = Row(
+    "Latency of proposals",
+    (
+        _proposal_leg("sol_prop", "Request to proposal", "From SOL to PROP, at the faculty.", FACULTIES),
+        _proposal_leg("sol_prop", "Request to proposal, at the server", "From receiving SOL to sending PROP.", SERVERS),
+        _proposal_leg("ack_res", "Answer to result", "From ACK to RES, at the faculty.", FACULTIES),
+        _proposal_leg("ack_res", "Answer to result, at the server", "From receiving ACK to sending RES.", SERVERS),
+    ),
+    collapsed=True,
 )  # fmt: skip
 
 ALLOCATION_BOARD: Final = Board(
     "aulario-allocation",
     "Allocation",
     "Latency, throughput, results and rooms of an Aulario cluster.",
-    (_NOW, _LATENCY, _RESULTS, _ROOMS),
+    "aulario_inflight",
+    _OVERVIEW,
+    (_LOAD, _SHORTAGES, _STAGES, _PROPOSALS),
     {"term": "aulario_rooms"},
 )

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator, Sequence
+from itertools import count
 from typing import Any, Final
 
 from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, table, timeseries
@@ -12,32 +14,44 @@ from grafana_foundation_sdk.models import common as display
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from grafana.source.panels import MISSING, Board, Kind, Panel
-from grafana.source.promql import CLUSTER
+from grafana.source.panels import COUNT, DATE, MISSING, PER_SECOND, SHARE, Board, Kind, Panel
+from grafana.source.promql import CLUSTER, firing
 
 SOURCE: Final = display.DataSourceRef(type_val="prometheus", uid="${datasource}")
-HEIGHT: Final = 8
-STAT_HEIGHT: Final = 4
 REF_IDS: Final = "ABCDEFGH"
 
-ROLE_CHANGES: Final = (
-    f"sum by (cluster, instance, role) ((rsm_role{{{CLUSTER}}} == 1) * ignoring (role) group_left ()"
+GRID_WIDTH: Final = 24
+TILE_HEIGHT: Final = 3
+"""Two lines of tiles and two of graphs fit a window that is 900 pixels high."""
+
+BARS_MAX: Final = 120
+"""Steps in a bar graph. More would make the bars invisibly thin, and counting events is costly at every step."""
+
+COLUMN_MIN_PX: Final = 85
+DATE_COLUMN_PX: Final = 170
+"""Grafana's default of 150 pixels for every column would push the last ones out of a panel of half the width."""
+
+PRIMARY_CHANGES: Final = (
+    f'sum by (cluster, instance) ((rsm_role{{{CLUSTER}, role="primary"}} == 1) * ignoring (role)'
     f" rsm_role_changed_timestamp_seconds{{{CLUSTER}}}) * 1000"
 )
-"""Unix time in milliseconds at which each server took its role. The annotation uses the value as its time."""
+"""Unix time in milliseconds at which each primary took its role. The annotation uses the value as its time."""
 
-FIRING: Final = f'max by (cluster, alertname) (max_over_time(ALERTS{{{CLUSTER}, alertstate="firing"}}[$__interval]))'
+CRITICAL_ALERTS: Final = f"max by (cluster, alertname) (max_over_time({firing('critical')}[$__interval]))"
+
+_TILES: Final = (Kind.STAT, Kind.NAMES)
 
 
 def to_json(board: Board) -> str:
     """Return the dashboard's provisioning file. The output is deterministic."""
-    role_changes = (
-        _annotation("Role changes", ROLE_CHANGES, "blue")
+    primary_changes = (
+        _annotation("New primary", PRIMARY_CHANGES, "blue")
         .use_value_for_time(True)
-        .title_format("{{instance}} is {{role}}")
-        .tag_keys("cluster,instance,role")
+        .title_format("{{instance}} is primary")
+        .tag_keys("instance")
     )
-    alerts = _annotation("Alerts", FIRING, "red").title_format("{{alertname}}").tag_keys("cluster")
+    # Off until the user switches it on: its red lines and shading would hide the failures in the graphs.
+    alerts = _annotation("Critical alerts", CRITICAL_ALERTS, "red").title_format("{{alertname}}").enable(False)
     links = dashboard.DashboardLink("Aulario").type(model.DashboardLinkType.DASHBOARDS).tags(["aulario"])
     built = (
         dashboard.Dashboard(f"Aulario: {board.title}")
@@ -49,39 +63,81 @@ def to_json(board: Board) -> str:
         .time("now-30m", "now")
         .tooltip(model.DashboardCursorSync.CROSSHAIR)
         .variables(_variables(board))
-        .annotations([role_changes, alerts])
+        .annotations([primary_changes, alerts])
         .link(links.keep_time(True).include_vars(True))
     )
-    for row in board.rows:
-        built = built.with_row(dashboard.Row(row.title))
-        for panel in row.panels:
-            built = built.with_panel(_BUILDERS.get(panel.kind, _time_series)(panel))
+    _add_panels(built, board)
     document = json.loads(json.dumps(built.build(), cls=JSONEncoder))
     for control in (*document["links"], *document["annotations"]["list"]):
         del control["placement"]  # The SDK's default would hide it in a drop-down menu.
-    return json.dumps(document, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
+    text = json.dumps(document, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
+    return text.replace("$cluster", f"${board.cluster_variable}")
+
+
+def _add_panels(built: dashboard.Dashboard, board: Board) -> None:
+    ids = count(1)
+    panels, top = _lay_out(board.overview, 0, ids)
+    for panel in panels:
+        built.with_panel(panel)
+    for row in board.rows:
+        heading = dashboard.Row(row.title).id(next(ids)).grid_pos(model.GridPos(h=1, w=GRID_WIDTH, x=0, y=top))
+        panels, bottom = _lay_out(row.panels, top + 1, ids)
+        if row.collapsed:
+            # A collapsed row contains its panels, and takes only the height of its heading.
+            for panel in panels:
+                heading.with_panel(panel)
+            built.with_row(heading)
+            top += 1
+        else:
+            built.with_row(heading)
+            for panel in panels:
+                built.with_panel(panel)
+            top = bottom
+
+
+def _lay_out(panels: Sequence[Panel], top: int, ids: Iterator[int]) -> tuple[list[Builder[model.Panel]], int]:
+    """Place panels from left to right, starting at `top`. Return their builders and the bottom of the last line."""
+    builders = []
+    left, bottom = 0, top
+    for panel in panels:
+        if left + panel.width > GRID_WIDTH:
+            left, top = 0, bottom
+        height = TILE_HEIGHT if panel.kind in _TILES else panel.height
+        builder = _BUILDERS.get(panel.kind, _time_series)(panel)
+        builders.append(builder.id(next(ids)).grid_pos(model.GridPos(h=height, w=panel.width, x=left, y=top)))
+        left += panel.width
+        bottom = max(bottom, top + height)
+    return builders, bottom
 
 
 def _variables(board: Board) -> list[Builder[model.VariableModel]]:
-    metrics = {"cluster": "rsm_role", **board.variables}
     source = dashboard.DatasourceVariable("datasource").label("Prometheus").type("prometheus")
     # Preselect the provisioned data source: Grafana's default one may be another Prometheus.
     source = source.current(model.VariableOption(selected=True, text="Aulario", value="aulario"))
-    return [source, *(_label_variable(name, metric) for name, metric in metrics.items())]
+    # Grafana selects the first cluster. A messenger's id is its room cluster's id plus "-chat", so it comes second.
+    variables: list[Builder[model.VariableModel]] = [
+        source,
+        _label_variable(board.cluster_variable, board.clusters, "cluster"),
+    ]
+    for name, metric in board.variables.items():
+        variables.append(
+            _label_variable(name, f"{metric}{{{CLUSTER}}}", name)
+            .multi(True)
+            .include_all(True)
+            .all_value(".+")
+            .current(model.VariableOption(selected=True, text="All", value="$__all"))
+        )
+    return variables
 
 
-def _label_variable(name: str, metric: str) -> Builder[model.VariableModel]:
-    scope = "" if name == "cluster" else f"{{{CLUSTER}}}"
+def _label_variable(name: str, series: str, label: str) -> dashboard.QueryVariable:
     return (
         dashboard.QueryVariable(name)
         .label(name.capitalize())
         .datasource(SOURCE)
-        .query(f"label_values({metric}{scope}, {name})")
+        .query(f"label_values({series}, {label})")
         .refresh(model.VariableRefresh.ON_TIME_RANGE_CHANGED)
-        .multi(True)
-        .include_all(True)
-        .all_value(".+")  # ".*" would also match other applications' series, which lack the label
-        .current(model.VariableOption(selected=True, text="All", value="$__all"))
+        .sort(model.VariableSort.ALPHABETICAL_ASC)
     )
 
 
@@ -89,79 +145,110 @@ def _annotation(name: str, expr: str, color: str) -> dashboard.AnnotationQuery:
     return dashboard.AnnotationQuery().name(name).datasource(SOURCE).enable(True).icon_color(color).expr(expr)
 
 
-def _time_series(panel: Panel) -> Builder[model.Panel]:
+def _time_series(panel: Panel) -> Any:
     """Build a graph of lines, points, stacked areas or stacked bars, with its thresholds as dashed lines."""
     is_stacked = panel.kind in (Kind.STACK, Kind.BARS)
-    legend = (
-        common.VizLegendOptions()
-        .show_legend(True)
-        .display_mode(display.LegendDisplayMode.TABLE)
-        .placement(display.LegendPlacement.BOTTOM)
-        .calcs(["sum" if panel.kind is Kind.BARS else "last", "max"])
-    )
     builder = (
-        _configure(timeseries.Panel(), panel, HEIGHT)
-        .legend(legend)
+        _configure(timeseries.Panel(), panel)
+        .no_value(panel.no_data)
+        .legend(_legend(panel))
         .tooltip(common.VizTooltipOptions().mode(display.TooltipDisplayMode.MULTI))
-        .line_width(1 if is_stacked else 2)
-        .fill_opacity(40 if is_stacked else 0)
-        .show_points(display.VisibilityMode.ALWAYS if panel.kind is Kind.POINTS else display.VisibilityMode.AUTO)
-        .axis_soft_min(0)
+        .line_width(0 if is_stacked else 2)
+        .fill_opacity(80 if is_stacked else 0)
+        .show_points(display.VisibilityMode.NEVER if is_stacked else display.VisibilityMode.AUTO)
     )
+    if panel.log_scale:
+        builder.scale_distribution(common.ScaleDistributionConfig().type(display.ScaleDistribution.LOG).log(10))
+    else:
+        builder.axis_soft_min(0)
+    if panel.unit in (COUNT, PER_SECOND, SHARE):
+        builder.axis_soft_max(1)  # otherwise a line at 0 gets an axis up to 100
+    if panel.unit == COUNT:
+        builder.decimals(0)
     if panel.kind is Kind.POINTS:
-        builder = builder.point_size(3)
+        builder.show_points(display.VisibilityMode.ALWAYS).point_size(3).line_width(1)
     if panel.kind is Kind.BARS:
-        builder = builder.draw_style(display.GraphDrawStyle.BARS)
+        # A bar counts the step that ends at its timestamp.
+        builder.draw_style(display.GraphDrawStyle.BARS).bar_alignment(display.BarAlignment.BEFORE)
+        builder.max_data_points(BARS_MAX)
     if is_stacked:
-        builder = builder.stacking(common.StackingConfig().mode(display.StackingMode.NORMAL).group("A"))
+        builder.stacking(common.StackingConfig().mode(display.StackingMode.NORMAL).group("A"))
     if len(panel.limits) > 1:
-        dashed = common.GraphThresholdsStyleConfig().mode(display.GraphThresholdsStyleMode.DASHED)
-        builder = builder.thresholds_style(dashed)
-    built: Builder[model.Panel] = builder
-    return built
+        builder.thresholds_style(common.GraphThresholdsStyleConfig().mode(display.GraphThresholdsStyleMode.DASHED))
+    for name, color in panel.colors.items():
+        builder.override_by_name(name, [model.DynamicConfigValue("color", {"mode": "fixed", "fixedColor": color})])
+    if panel.ranked:
+        always_zero = model.MatcherConfig("byValue", {"reducer": "allIsZero", "op": "gte", "value": 0})
+        hidden = model.DynamicConfigValue("custom.hideFrom", {"legend": True, "tooltip": True, "viz": False})
+        builder.with_override(always_zero, [hidden])
+    return builder
 
 
-def _stat(panel: Panel) -> Builder[model.Panel]:
+def _legend(panel: Panel) -> common.VizLegendOptions:
+    is_bars = panel.kind is Kind.BARS
+    legend = common.VizLegendOptions().show_legend(True)
+    if not panel.ranked:
+        legend.display_mode(display.LegendDisplayMode.LIST).placement(display.LegendPlacement.BOTTOM)
+        return legend.calcs(["sum" if is_bars else panel.worst])
+    legend.display_mode(display.LegendDisplayMode.TABLE).placement(display.LegendPlacement.RIGHT)
+    return legend.calcs(["sum"] if is_bars else ["last", "max"]).sort_by("Total" if is_bars else "Max").sort_desc(True)
+
+
+def _stat(panel: Panel) -> Any:
     """Build a stat panel. Without the mapping, Grafana would show missing data in the base threshold's color."""
     missing = model.DashboardSpecialValueMapOptions(
         model.SpecialValueMatch.NULL_AND_NAN, model.ValueMappingResult(text=panel.no_data, color=MISSING, index=0)
     )
-    built: Builder[model.Panel] = (
-        _configure(stat.Panel(), panel, STAT_HEIGHT)
+    builder = (
+        _configure(stat.Panel(), panel)
         .mappings([model.SpecialValueMap(missing)])
         .reduce_options(common.ReduceDataOptions().calcs(["last"]).values(False))
         .color_mode(display.BigValueColorMode.BACKGROUND)
         .graph_mode(display.BigValueGraphMode.NONE)
         .text_mode(display.BigValueTextMode.AUTO)
     )
-    return built
+    if panel.kind is Kind.NAMES:
+        builder.text_mode(display.BigValueTextMode.NAME).justify_mode(display.BigValueJustifyMode.CENTER)
+    return builder
 
 
-def _table(panel: Panel) -> Builder[model.Panel]:
-    """Build a table with a row per label set and a column per query, sorted by the first query, descending."""
+def _table(panel: Panel) -> Any:
+    """Build a table with a row per label set, sorted by the first query, descending.
+
+    There is a column per query, followed by a column per label.
+    """
     headings = {f"Value #{ref}": query.legend for ref, query in zip(REF_IDS, panel.queries, strict=False)}
-    organize = {"excludeByName": {"Time": True}, "renameByName": headings}
+    headings |= panel.label_columns
+    organize = {
+        "excludeByName": {"Time": True, "cluster": True},
+        "indexByName": {name: index for index, name in enumerate(headings)},
+        "renameByName": headings,
+    }
     builder = (
-        _configure(table.Panel(), panel, HEIGHT)
+        _configure(table.Panel(), panel)
         .unit("string")  # the default unit also applies to label columns, such as the epoch
         .no_value(panel.no_data)
+        .min_width(COLUMN_MIN_PX)
         .with_transformation(model.DataTransformerConfig("merge", options={}))
         .with_transformation(model.DataTransformerConfig("organize", options=organize))
         .sort_by([common.TableSortByFieldState().display_name(panel.queries[0].legend).desc(True)])
     )
     for query in panel.queries:
-        builder = builder.override_by_name(query.legend, [model.DynamicConfigValue("unit", query.unit or panel.unit)])
-    built: Builder[model.Panel] = builder
-    return built
+        properties = [model.DynamicConfigValue("unit", query.unit or panel.unit)]
+        if query.unit == DATE:
+            properties.append(model.DynamicConfigValue("custom.width", DATE_COLUMN_PX))
+        builder.override_by_name(query.legend, properties)
+    return builder
 
 
-def _timeline(panel: Panel) -> Builder[model.Panel]:
+def _timeline(panel: Panel) -> Any:
     texts = {
         str(value): model.ValueMappingResult(text=state.text, color=state.color, index=index)
         for index, (value, state) in enumerate(panel.states.items())
     }
-    built: Builder[model.Panel] = (
-        _configure(statetimeline.Panel(), panel, HEIGHT)
+    return (
+        _configure(statetimeline.Panel(), panel)
+        .no_value(panel.no_data)
         .mappings([model.ValueMap(options=texts)])
         .merge_values(True)
         .show_value(display.VisibilityMode.AUTO)
@@ -173,13 +260,12 @@ def _timeline(panel: Panel) -> Builder[model.Panel]:
             .placement(display.LegendPlacement.BOTTOM)
         )
     )
-    return built
 
 
-_BUILDERS: Final = {Kind.STAT: _stat, Kind.TABLE: _table, Kind.TIMELINE: _timeline}
+_BUILDERS: Final = {Kind.STAT: _stat, Kind.NAMES: _stat, Kind.TABLE: _table, Kind.TIMELINE: _timeline}
 
 
-def _configure(builder: Any, panel: Panel, height: int) -> Any:
+def _configure(builder: Any, panel: Panel) -> Any:
     """Apply the settings that all panels share. The SDK's builders have the same methods but no common type."""
     targets = []
     for ref, query in zip(REF_IDS, panel.queries, strict=False):
@@ -187,7 +273,7 @@ def _configure(builder: Any, panel: Panel, height: int) -> Any:
         if panel.kind is Kind.TABLE:
             target = target.format(PromQueryFormat.TABLE)
         # Grafana rounds the end of a range query down to the step: over a week, its last value is half an hour old.
-        targets.append(target.instant() if panel.kind in (Kind.STAT, Kind.TABLE) else target.range())
+        targets.append(target.instant() if panel.kind in (*_TILES, Kind.TABLE) else target.range())
     steps = [model.Threshold(value=limit.value, color=limit.color) for limit in panel.limits]
     return (
         builder.title(panel.title)
@@ -196,6 +282,4 @@ def _configure(builder: Any, panel: Panel, height: int) -> Any:
         .unit(panel.unit)
         .thresholds(dashboard.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps))
         .targets(targets)
-        .span(panel.width)
-        .height(height)
     )

@@ -28,6 +28,7 @@ from grafana.source.panels import (
 from grafana.source.promql import (
     CLUSTER,
     FACULTIES,
+    PROCESSES,
     SERVERS,
     WINDOW,
     current,
@@ -38,9 +39,9 @@ from grafana.source.promql import (
     quantiles,
     while_up,
 )
+from grafana.source.shared import FIRING_ALERTS, IGNORED_MESSAGES, MEMORY, STATUS_COLORS, process_usage
 
-_PROCESS: Final = "{{instance}} ({{cluster}})"
-"""The legend of one process. The rooms and the messenger each have a server-a."""
+_PROCESS: Final = "{{instance}}"
 _RETENTION: Final = "15d"
 _FAILOVER: Final = "cluster, epoch, primary"
 """The labels that identify a failover, whichever server reports it."""
@@ -56,13 +57,17 @@ def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
     return f"sum by ({_FAILOVER}) (max by ({_FAILOVER}, phase) ({reported}))"
 
 
-def _latency(percent: int, title: str) -> Panel:
-    requests = quantile(percent, "aulario_request_seconds", f'{FACULTIES}, leg="program"', window="[5m]")
-    messages = quantile(percent, "chat_publish_seconds", CLUSTER, window="[5m]")
+def _latency(percent: int, window: str) -> str:
+    """Estimate a percentile of the time to answer a program, or in a messenger the time to publish."""
+    requests = quantile(percent, "aulario_request_seconds", f'{FACULTIES}, leg="program"', window=window)
+    messages = quantile(percent, "chat_publish_seconds", CLUSTER, window=window)
+    return f"{while_up(requests, FACULTIES)} or {while_up(messages, SERVERS)}"
+
+
+def _latency_tile(percent: int, title: str) -> Panel:
     return stat(
         title, "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
-        SECONDS, f"{while_up(requests, FACULTIES)} or {while_up(messages, SERVERS)}",
-        Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD), no_data="No requests",
+        SECONDS, _latency(percent, "[5m]"), Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD), no_data="No results",
     )  # fmt: skip
 
 
@@ -72,119 +77,82 @@ def _by_process(title: str, description: str, unit: str, expr: str, *limits: Lim
 
 
 _IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
+_FAILED: Final = f'{FACULTIES}, status=~"UNAVAILABLE|UNKNOWN"'
+_WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
-_NOW: Final = Row(
-    "Now",
-    (
-        stat(
-            "Primaries", "Servers that report the primary role. There must be exactly one.", COUNT,
-            f"cluster:rsm_primaries:sum{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
-        ),
-        stat(
-            "Up-to-date backups", "Backups that respond, are in sync and can take over; 0 without a primary.", COUNT,
-            f"cluster:rsm_backups:up_to_date{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD),
-        ),
-        _latency(50, "Latency, median"),
-        _latency(99, "Latency, p99"),
-        stat(
-            "Last failover took",
-            "From the old primary's last beacon until the new primary served. Planned switchovers do not count.",
-            SECONDS,
-            f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
-            Limit(None, GOOD), Limit(3, BAD), no_data="None recorded",
-        ),
-        stat(
-            "Last failover was", "When the most recent failover of the last 15 days happened.", AGO,
-            f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data="None recorded",
-        ),
-        stat(
-            "Failovers, 24 h", "Times that a backup replaced a failed primary, without planned switchovers.", COUNT,
-            f"count by (cluster) ({_failover_times('24h')} > time() - 86400)"
-            f" or 0 * count by (cluster) (up{{{SERVERS}}} == 1)",
-            Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD),
-        )._replace(width=6),
-        stat(
-            "Processes down", "Did not respond to the last scrape. Lock services are left out: only one of two runs.",
-            COUNT, f'sum by (cluster) (1 - up{{{CLUSTER}, job=~"aulario-.+", job!="aulario-lock"}})',
-            Limit(None, GOOD), Limit(1, BAD),
-        )._replace(width=6),
-        stat(
-            "Firing alerts", "Each alert has a section in docs/alerts.md.", COUNT,
-            f'count by (cluster) (ALERTS{{{CLUSTER}, alertstate="firing"}})'
-            f" or 0 * cluster:rsm_primaries:sum{{{CLUSTER}}}",
-            Limit(None, GOOD), Limit(1, BAD),
-        )._replace(width=6),
-        stat(
-            "Epoch", "Increases whenever the primary or the set of in-sync servers changes.", COUNT,
-            f"max by (cluster) ({current('rsm_epoch')})",
-        )._replace(width=6),
+_OVERVIEW: Final = (
+    stat(
+        "Primaries", "Servers that report the primary role. There must be exactly one.", COUNT,
+        f"cluster:rsm_primaries:sum{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
     ),
-)  # fmt: skip
-
-_ROLES: Final = Row(
-    "Roles",
-    (
-        Panel(
-            "Servers", "The role of each server. A step in which it missed a scrape is shown as down.", COUNT,
-            (
-                Query(
-                    f"{down(SERVERS)} or sum by (cluster, instance)"
-                    f' (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)',
-                    _PROCESS,
-                ),
+    stat(
+        "Up-to-date backups", "Backups that respond, are in sync and can take over; 0 without a primary.", COUNT,
+        f"cluster:rsm_backups:up_to_date{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD),
+    ),
+    _latency_tile(50, "Latency, median"),
+    _latency_tile(99, "Latency, p99"),
+    stat(
+        "Last failover took",
+        "From the old primary's last beacon until the new primary could serve. Programs wait longer, until their "
+        "faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
+        SECONDS,
+        f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
+        Limit(None, GOOD), Limit(3, BAD), no_data="None recorded",
+    ),
+    stat(
+        "Last failover was", "When the most recent failover of the last 15 days happened.", AGO,
+        f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data="None recorded",
+    ),
+    stat(
+        "Failovers, 24 h", "Times that a backup replaced a failed primary, without planned switchovers.", COUNT,
+        f"count by (cluster) ({_failover_times('24h')} > time() - 86400)"
+        f" or 0 * count by (cluster) (up{{{SERVERS}}} == 1)",
+        Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD),
+    ),
+    stat(
+        "Processes down", "Did not respond to the last scrape. Lock services are left out: only one of two runs.",
+        COUNT, f'sum by (cluster) (1 - up{{{PROCESSES}, job!="aulario-lock"}})', Limit(None, GOOD), Limit(1, BAD),
+    ),
+    FIRING_ALERTS._replace(width=16),
+    Panel(
+        "Latency", "From a program's request to its result, at the faculty. In a messenger: time to publish.", SECONDS,
+        tuple(Query(_latency(percent, WINDOW), f"p{percent}") for percent in (50, 95, 99)),
+        kind=Kind.POINTS, no_data="No results", log_scale=True,
+    ),
+    Panel(
+        "Failed requests",
+        "Requests for rooms that were refused (UNAVAILABLE) or timed out (UNKNOWN), per step. Faculties count them, so "
+        "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.", COUNT,
+        (Query(f"sum by (cluster, status) ({events('aulario_results_total', _FAILED)})", "{{status}}"),),
+        kind=Kind.BARS, no_data="No data from faculties", colors=STATUS_COLORS,
+    ),
+    Panel(
+        "Servers", "The role of each server. A step in which it missed a scrape is shown as down.", COUNT,
+        (
+            Query(
+                f"{down(SERVERS)} or sum by (cluster, instance)"
+                f' (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)',
+                _PROCESS,
             ),
-            kind=Kind.TIMELINE,
-            states={
-                -1: State("down", BAD), 0: State("backup", NEUTRAL),
-                1: State("primary, starting", FAIR), 2: State("primary", GOOD),
-            },
         ),
-        Panel(
-            "Failovers",
-            "Every failover in the selected time. The outage is the time to detect the failure plus the time to "
-            "promote the new primary; it does not depend on when clients send requests.", SECONDS,
-            (
-                Query(f"{_IN_RANGE} * 1000", "When", DATE),
-                Query(f"{_failover_seconds('$__range')} and {_IN_RANGE}", "Outage"),
-                Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
-                Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
-            ),
-            kind=Kind.TABLE, no_data="None recorded",
+        kind=Kind.TIMELINE,
+        states={
+            -1: State("down", BAD), 0: State("backup", NEUTRAL),
+            1: State("primary, starting", FAIR), 2: State("primary", GOOD),
+        },
+    ),
+    Panel(
+        "Failovers",
+        "Every failover in the selected time, measured at the servers. The total is the time to detect the failure "
+        "plus the time to promote the new primary. It does not include the time that faculties need to reconnect.",
+        SECONDS,
+        (
+            Query(f"{_IN_RANGE} * 1000", "When", DATE),
+            Query(f"{_failover_seconds('$__range')} and {_IN_RANGE}", "Total"),
+            Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
+            Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
         ),
-        Panel(
-            "Witness and faculties",
-            "Whether each responded, and whether each faculty knows a primary. If NATS holds the log: whether each "
-            "server reaches it.", COUNT,
-            (
-                Query(
-                    down(f'{CLUSTER}, job="aulario-witness"')
-                    + f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-witness"}})',
-                    _PROCESS,
-                ),
-                Query(f"min_over_time(rsm_engine_up{{{CLUSTER}}}{WINDOW}) * 2 - 1", "engine of {{instance}}"),
-                Query(
-                    f"{down(FACULTIES)} or sum by (cluster, instance)"
-                    f" (min_over_time(aulario_server_followed{{{CLUSTER}}}{WINDOW}))",
-                    _PROCESS,
-                ),
-            ),
-            kind=Kind.TIMELINE, width=8,
-            states={-1: State("down", BAD), 0: State("no primary", FAIR), 1: State("up", GOOD)},
-        ),
-        _by_process(
-            "Epoch by process", "All processes agree within moments. One that stays lower is cut off.", COUNT,
-            current("rsm_epoch"), width=8,
-        ),
-        Panel(
-            "Planned switchovers", "Times that a primary handed over its role, per step.", COUNT,
-            (
-                Query(
-                    "sum by (cluster) (" + events("rsm_failovers_total", f'{CLUSTER}, kind="switchover"') + ")",
-                    "{{cluster}}",
-                ),
-            ),
-            kind=Kind.BARS, width=8,
-        ),
+        kind=Kind.TABLE, no_data="None recorded", label_columns={"primary": "Primary", "epoch": "Epoch"},
     ),
 )  # fmt: skip
 
@@ -192,22 +160,13 @@ _REPLICATION: Final = Row(
     "Replication",
     (
         _by_process(
-            "Lag in events", "Events that the primary has announced and a backup lacks; the peak of each step.", COUNT,
-            peak("rsm_replication_lag_events"), Limit(None, GOOD), Limit(10_000, FAIR),
+            "Lag in events",
+            "Events that a backup lacks; the peak of each step. If it is down or cut off, this is estimated from the "
+            "last position that it reported.", COUNT, peak("cluster_instance:rsm_replication_lag_events:max"),
         ),
         _by_process(
-            "Lag in time", "How long a backup has been behind; the peak of each step.", SECONDS,
-            peak("rsm_replication_lag_seconds"), Limit(None, GOOD), Limit(2, BAD),
-        ),
-        Panel(
-            "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
-            quantiles("rsm_commit_seconds", CLUSTER, legend="{{cluster}}"),
-            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
-        ),
-        Panel(
-            "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
-            SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS,
+            "Lag in time", "How long a backup has lacked events, also while it is down; the peak of each step.",
+            SECONDS, peak("cluster_instance:rsm_replication_lag_seconds:max"), Limit(None, GOOD), Limit(2, BAD),
         ),
         Panel(
             "Events committed", "Events committed per second.", PER_SECOND,
@@ -215,18 +174,9 @@ _REPLICATION: Final = Row(
                 Query(  # The commit point of a restarted server can be lower, which rate() takes for a counter reset.
                     f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW})"
                     f" unless resets(rsm_commit_seq{{{CLUSTER}}}{WINDOW}) > 0)",
-                    "{{cluster}}",
+                    "events",
                 ),
             ),
-        ),
-        Panel(
-            "Events in a batch", "Events per fsync; grows with the load.", COUNT,
-            quantiles("rsm_batch_events", CLUSTER, legend="{{cluster}}"), kind=Kind.POINTS,
-        ),
-        Panel(
-            "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
-            (Query(peak("cluster:rsm_commit_waiting_seconds:newest"), "{{cluster}}"),),
-            (Limit(None, GOOD), Limit(2, BAD)),
         ),
         Panel(
             "State digests",
@@ -248,6 +198,93 @@ _REPLICATION: Final = Row(
     ),
 )  # fmt: skip
 
+_CONNECTIONS: Final = Row(
+    "Witness and faculties",
+    (
+        Panel(
+            "Witness and faculties",
+            "Whether each responded, and whether each faculty knows a primary. If NATS holds the log: whether each "
+            "server reaches it.", COUNT,
+            (
+                Query(
+                    down(f'{CLUSTER}, job="aulario-witness"')
+                    + f' or sum by (cluster, instance) (up{{{CLUSTER}, job="aulario-witness"}})',
+                    _PROCESS,
+                ),
+                Query(f"min_over_time(rsm_engine_up{{{CLUSTER}}}{WINDOW}) * 2 - 1", "engine of {{instance}}"),
+                Query(
+                    f"{down(FACULTIES)} or sum by (cluster, instance)"
+                    f" (min_over_time(aulario_server_followed{{{CLUSTER}}}{WINDOW}))",
+                    _PROCESS,
+                ),
+            ),
+            kind=Kind.TIMELINE, height=10,
+            states={-1: State("down", BAD), 0: State("no primary", FAIR), 1: State("up", GOOD)},
+        ),
+        Panel(
+            "Faculties without a primary",
+            "From a lost primary's last heartbeat until a faculty followed a primary again, for the slowest faculty. "
+            "This includes reconnecting, and also covers switchovers. Outages in the same step are averaged.", SECONDS,
+            (
+                Query(
+                    f"max by (cluster) (rate(aulario_outage_seconds_sum{_WITHOUT_SERVER})"
+                    f" / (rate(aulario_outage_seconds_count{_WITHOUT_SERVER}) > 0))",
+                    "outage",
+                ),
+            ),
+            kind=Kind.POINTS, no_data="None recorded", height=10,
+        ),
+    ),
+)  # fmt: skip
+
+_EPOCHS: Final = Row(
+    "Epochs and switchovers",
+    (
+        _by_process(
+            "Epoch by process",
+            "Increases whenever the primary or the set of in-sync servers changes. A process that stays lower is cut "
+            "off.", COUNT, current("rsm_epoch"),
+        ),
+        Panel(
+            "Planned switchovers", "Times that a primary handed over its role, per step.", COUNT,
+            (
+                Query(
+                    "sum by (cluster) (" + events("rsm_failovers_total", f'{CLUSTER}, kind="switchover"') + ")",
+                    "switchovers",
+                ),
+            ),
+            kind=Kind.BARS,
+        ),
+    ),
+    collapsed=True,
+)  # fmt: skip
+
+_COMMITS: Final = Row(
+    "Commits",
+    (
+        Panel(
+            "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
+            quantiles("rsm_commit_seconds", CLUSTER),
+            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
+        ),
+        Panel(
+            "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
+            SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS, ranked=True,
+        ),
+        Panel(
+            "Events in a batch", "Events per fsync; grows with the load.", COUNT,
+            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS,
+        ),
+        Panel(
+            "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
+            (Query(peak("cluster:rsm_commit_waiting_seconds:newest"), "oldest batch"),),
+            (Limit(None, GOOD), Limit(2, BAD)),
+        ),
+    ),
+    collapsed=True,
+)  # fmt: skip
+
 _STORAGE: Final = Row(
     "Storage and processes",
     (
@@ -256,17 +293,18 @@ _STORAGE: Final = Row(
             "Free disk", "Free share of the disk that holds the log.", SHARE,
             f"{current('rsm_disk_free_bytes')} / rsm_disk_bytes{{{CLUSTER}}}",
             Limit(None, BAD), Limit(0.05, FAIR), Limit(0.3, GOOD), width=8,
-        ),
+        )._replace(worst="min"),
         _by_process(
             "Replay at startup", "How long each server took to rebuild its state from the log.", SECONDS,
             current("rsm_replay_seconds"), Limit(None, GOOD), Limit(60, FAIR), width=8,
         ),
-        _by_process("Memory", "Resident memory of each process.", BYTES, peak("process_resident_memory_bytes")),
-        _by_process(
+        MEMORY,
+        process_usage(
             "CPU", "Share of one core used by each process, without a server's workers.", SHARE,
-            f"rate(process_cpu_seconds_total{{{CLUSTER}}}{WINDOW})", Limit(None, GOOD), Limit(0.9, FAIR),
-        ),
+            lambda matchers: f"rate(process_cpu_seconds_total{{{matchers}}}{WINDOW})",
+        )._replace(limits=(Limit(None, GOOD), Limit(0.9, FAIR))),
     ),
+    collapsed=True,
 )  # fmt: skip
 
 _REFUSED: Final = Row(
@@ -276,17 +314,13 @@ _REFUSED: Final = Row(
             "Refused peers", "Peers without a valid key or with the wrong role, per step, by socket and reason.", COUNT,
             (
                 Query(
-                    f"topk(8, sum by (cluster, instance, socket, reason) ({events('rsm_auth_refused_total')}))",
-                    "{{instance}} {{socket}} {{reason}}",
+                    f"sum by (cluster, instance, socket, reason) ({events('rsm_auth_refused_total')}) > 0",
+                    "{{instance}} {{socket}}: {{reason}}",
                 ),
             ),
-            (Limit(None, GOOD), Limit(1, BAD)), Kind.BARS, 8,
+            kind=Kind.BARS, width=24, no_data="None recorded", ranked=True,
         ),
-        Panel(
-            "Ignored messages", "Dropped messages per step, for the eight most frequent reasons.", COUNT,
-            (Query(f"topk(8, sum by (cluster, job, why) ({events('rsm_ignored_total')}))", "{{job}} {{why}}"),),
-            kind=Kind.BARS, width=8,
-        ),
+        IGNORED_MESSAGES,
         Panel(
             "Stale epochs and log mismatches",
             "A few messages from an old epoch are normal at a role change. Log mismatches must stay at 0.", COUNT,
@@ -294,14 +328,17 @@ _REFUSED: Final = Row(
                 Query(f"sum by (cluster, instance) ({events('rsm_stale_epoch_total')})", "{{instance}} stale epoch"),
                 Query(f"sum by (cluster, instance) ({peak('rsm_digest_mismatch_total')})", "{{instance}} log mismatch"),
             ),
-            (Limit(None, GOOD), Limit(1, FAIR)), width=8,
+            ranked=True,
         ),
     ),
+    collapsed=True,
 )  # fmt: skip
 
 CLUSTER_BOARD: Final = Board(
     "aulario-cluster",
     "Cluster",
-    "Roles, failovers, replication, disks and refused peers of an Aulario cluster.",
-    (_NOW, _ROLES, _REPLICATION, _STORAGE, _REFUSED),
+    "Alerts, latency, roles, failovers, replication and disks of an Aulario cluster.",
+    'up{job="aulario-server"}',
+    _OVERVIEW,
+    (_REPLICATION, _CONNECTIONS, _EPOCHS, _COMMITS, _STORAGE, _REFUSED),
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 SECONDS: Final = "s"
 BYTES: Final = "bytes"
@@ -24,13 +24,17 @@ MISSING: Final = "#808080"
 
 
 class Kind(Enum):
-    """The visualization of a panel. `STAT` and `TABLE` use instant queries."""
+    """The visualization of a panel. `STAT` shows a value and `NAMES` a tile for each series' name.
+
+    `STAT`, `NAMES` and `TABLE` use instant queries.
+    """
 
     LINES = "lines"
     POINTS = "points"
     STACK = "stack"
     BARS = "bars"
     STAT = "stat"
+    NAMES = "names"
     TABLE = "table"
     TIMELINE = "timeline"
 
@@ -61,7 +65,14 @@ class State(NamedTuple):
 
 
 class Panel(NamedTuple):
-    """A dashboard panel. The dashboard is 24 units wide. A stat or table without data shows `no_data`."""
+    """A dashboard panel. The dashboard is 24 units wide. A panel without data shows `no_data`.
+
+    Set `ranked` on a graph that can have more series than fit on a line. Its legend is then a table beside the graph,
+    with the largest series first and without those that stayed at 0. Other legends show each series' `worst` value,
+    or the total of its bars.
+
+    `colors` maps series names to fixed colors. `label_columns` maps the labels that a table shows to their headings.
+    """
 
     title: str
     description: str
@@ -72,26 +83,40 @@ class Panel(NamedTuple):
     width: int = 12
     states: Mapping[int, State] = {}
     no_data: str = "No data"
+    ranked: bool = False
+    colors: Mapping[str, str] = {}
+    worst: Literal["max", "min"] = "max"
+    log_scale: bool = False
+    label_columns: Mapping[str, str] = {}
+    height: int = 7
 
 
 class Row(NamedTuple):
-    """A group of panels under a heading."""
+    """A group of panels under a heading. Grafana runs the queries of a collapsed row only when it is opened."""
 
     title: str
     panels: tuple[Panel, ...]
+    collapsed: bool = False
 
 
 class Board(NamedTuple):
-    """A dashboard. `variables` maps each additional variable, a label name, to the metric that has the label."""
+    """A dashboard of one cluster. `overview` fills the first screen, and `rows` follow it.
+
+    The user selects one of the clusters that have the series `clusters`, in the variable `cluster_variable`.
+    `variables` maps each additional variable, a label name, to the metric that has the label.
+    """
 
     uid: str
     title: str
     description: str
+    clusters: str
+    overview: tuple[Panel, ...]
     rows: tuple[Row, ...]
     variables: Mapping[str, str] = {}
+    cluster_variable: str = "cluster"
 
 
 def stat(title: str, description: str, unit: str, expr: str, *limits: Limit, no_data: str = "No data") -> Panel:
-    """Return a stat panel with one value per cluster."""
-    queries = (Query(expr, "{{cluster}}"),)
+    """Return a stat panel with one value."""
+    queries = (Query(expr, title),)
     return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), Kind.STAT, 4, no_data=no_data)

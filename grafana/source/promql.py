@@ -7,10 +7,12 @@ from typing import Final
 from grafana.source.panels import Query
 
 CLUSTER: Final = 'cluster=~"$cluster"'
-"""Restricts a query to the clusters selected in the dashboard."""
+"""Restricts a query to the cluster selected in the dashboard."""
 
 FACULTIES: Final = f'{CLUSTER}, job="aulario-faculty"'
 SERVERS: Final = f'{CLUSTER}, job="aulario-server"'
+PROCESSES: Final = f'{CLUSTER}, job=~"aulario-.+"'
+"""For metrics that other applications export too. Without any cluster to select, `CLUSTER` alone would match theirs."""
 
 WINDOW: Final = "[$__rate_interval]"
 """Covers a whole step of the graph, and at least four scrapes."""
@@ -35,6 +37,11 @@ def down(matchers: str) -> str:
     """Select the processes that missed a scrape in this step, with the value -1."""
     up = f"up{{{matchers}}}"
     return f"sum by (cluster, instance) (min_over_time({up}[$__interval]) == 0 or {up} == 0) - 1"
+
+
+def firing(severity: str) -> str:
+    """Select the firing alerts of a severity."""
+    return f'ALERTS{{{CLUSTER}, cluster!="", alertstate="firing", severity="{severity}"}}'
 
 
 def while_up(expr: str, matchers: str) -> str:

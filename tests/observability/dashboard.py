@@ -18,7 +18,7 @@ RANGES_S = (1_800, DAY_S, 7 * DAY_S)
 """The default time range, 24 hours and 7 days."""
 
 WIDTH_PX = 1_800
-STEPS_S = (1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1_200, 1_800, 3_600, 7_200)
+STEPS_S = (1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1_200, 1_800, 3_600, 7_200, 10_800)
 """Grafana divides the range by the panel's width and rounds to the nearest of these."""
 
 
@@ -27,7 +27,7 @@ def find_panel(board, title):
 
 
 def step_of(panel, range_s):
-    exact_s = range_s / (WIDTH_PX * panel["gridPos"]["w"] / 24)
+    exact_s = range_s / panel.get("maxDataPoints", WIDTH_PX * panel["gridPos"]["w"] / 24)
     return max(INTERVAL_S, next(step for step, larger in pairwise(STEPS_S) if exact_s < (step + larger) / 2))
 
 

@@ -51,11 +51,14 @@ def panels(board: Path) -> list[Mapping[str, Any]]:
 
 
 def panel_expressions(boards: Iterable[Path]) -> Iterator[Expression]:
-    """Of every panel and annotation."""
+    """Yield the queries of every panel and annotation, without a final filter that would hide zeros."""
     for board in boards:
         for panel in panels(board):
-            for target in panel["targets"]:
-                yield Expression(f"{board.stem}: {panel['title']}", interpolate(target["expr"]))
+            exprs = [interpolate(target["expr"]).removesuffix(" > 0") for target in panel["targets"]]
+            if panel["title"] == "Firing alerts":
+                exprs = [" or ".join(exprs[:3])]  # Critical, warning or none: one of them always has a result.
+            for expr in exprs:
+                yield Expression(f"{board.stem}: {panel['title']}", expr)
         for annotation in json.loads(board.read_text(encoding="utf-8"))["annotations"]["list"]:
             yield Expression(f"{board.stem}: annotation {annotation['name']}", interpolate(annotation["expr"]))
 
@@ -76,8 +79,9 @@ def alert_expressions() -> Iterator[Expression]:
 def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
     """Replace Grafana's variables, with all clusters and terms selected."""
     values = {
-        "cluster": ".+", "term": ".+", "__range": f"{range_s}s", "__range_s": range_s, "__interval": f"{step_s}s",
-        "__interval_ms": step_s * 1_000, "__rate_interval": f"{max(step_s + INTERVAL_S, 4 * INTERVAL_S)}s",
+        "cluster": ".+", "messenger": ".+", "term": ".+", "__range": f"{range_s}s", "__range_s": range_s,
+        "__interval": f"{step_s}s", "__interval_ms": step_s * 1_000,
+        "__rate_interval": f"{max(step_s + INTERVAL_S, 4 * INTERVAL_S)}s",
     }  # fmt: skip
     return re.sub(r"\$(\w+)", lambda match: str(values[match[1]]), expr)
 

@@ -167,9 +167,12 @@ def compare(client, phase):
     round_trip_s = 0 if FULL_LENGTH else max(seconds[: len(seconds) * 9 // 10])
     scraped_s = time.time()
     wait_for(lambda: not numbers(url, f"up == 0 or timestamp(up) < {scraped_s}"), "another scrape of every process")
-    backups = len(running.ready["servers"]) - 1
+    # Rules are stored one after the other, and the rooms come last. Until then, panels show an earlier evaluation.
+    evaluated_s = time.time()
+    wait_for(lambda: numbers(url, f"timestamp(cluster:aulario_rooms:primary) > {evaluated_s}"), "newer rule results")
     confirmed = 'cluster:aulario_rooms:primary{kind="classroom", state="confirmed"}'
-    wait_for(lambda: numbers(url, confirmed) == [statuses["ACCEPTED"]], "rules that have seen the last request")
+    assert numbers(url, confirmed) == [statuses["ACCEPTED"]]
+    backups = len(running.ready["servers"]) - 1
     wait_for(lambda: stat(url, "cluster", "Up-to-date backups", RANGES_S[0]) == backups, "every backup up to date")
 
     for range_s in RANGES_S:
@@ -207,7 +210,7 @@ def bucket(seconds):
 
 
 def failover_table(url, range_s):
-    """Return the column Outage, oldest first."""
+    """Return the column Total, oldest first."""
     rows = query(url, "cluster", "Failovers", range_s, ref="B")
     return [values[0] for _, values in sorted(rows, key=lambda row: int(row[0]["epoch"]))]
 

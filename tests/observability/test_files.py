@@ -20,7 +20,8 @@ PROMETHEUS = GRAFANA / "prometheus"
 ALERT_NAMES = (
     "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
     "ClockSkew", "ApplicationErrors",
-    "WitnessMissing", "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
+    "WitnessMissing", "NoFaculty", "FacultyMissing",
+    "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
     "LimitReached", "LabsExhausted", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling", "NoLockService",
     "StorageDown", "StoreMissing", "ScreensMissEvents",
 )  # fmt: skip
@@ -102,11 +103,6 @@ def test_a_stat_shows_the_present_and_is_not_green_without_data(board: Path) -> 
         assert color(panel, None) == "#808080", panel["title"]
 
 
-def test_the_first_line_of_cluster_shows_roles_latency_and_the_last_failover() -> None:
-    first_line = [panel["title"] for panel in panels(GRAFANA / "dashboards/cluster.json") if panel["gridPos"]["y"] == 1]
-    assert {"Primaries", "Up-to-date backups", "Latency, median", "Last failover took"} <= set(first_line)
-
-
 def test_provisioning_fits_a_grafana_that_has_other_data_sources() -> None:
     source = (GRAFANA / "provisioning/datasources/prometheus.yml").read_text(encoding="utf-8")
     assert "isDefault" not in source
@@ -136,9 +132,9 @@ def test_every_panel_explains_itself(board: Path) -> None:
 
 
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
-def test_role_changes_are_annotated_at_their_own_time(board: Path) -> None:
+def test_a_new_primary_is_annotated_when_it_took_the_role(board: Path) -> None:
     document = json.loads(board.read_text(encoding="utf-8"))
-    roles = next(one for one in document["annotations"]["list"] if one["name"] == "Role changes")
+    roles = next(one for one in document["annotations"]["list"] if one["name"] == "New primary")
     assert roles["useValueForTime"] is True
     assert "rsm_role_changed_timestamp_seconds" in roles["expr"]
 

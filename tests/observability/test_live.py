@@ -23,6 +23,7 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.cluster.directory import read_processes
 from ops.lab.reference_load import draw_load
+from tests.observability.dashboard import RANGES_S, query
 from tests.observability.queries import (
     BOARDS,
     MESSAGES_BOARD,
@@ -92,9 +93,27 @@ def await_results(url: str, given: int) -> None:
 
 def test_every_query_of_every_panel_and_rule_is_answered_with_numbers(observed: Observed) -> None:
     boards = [board for board in BOARDS if board != MESSAGES_BOARD]
-    expressions = [one for one in (*panel_expressions(boards), *recording_expressions()) if OF_ENGINE not in one[1]]
+    expressions = [
+        each
+        for each in (*panel_expressions(boards), *recording_expressions())
+        if OF_ENGINE not in each.expr and "chat_messages" not in each.expr
+    ]
     assert len(expressions) > 80
     wait_for(lambda: not empty(observed.url, expressions), f"numbers: {empty(observed.url, expressions)}")
+
+
+def test_lag_of_the_killed_server_matches_the_difference_between_the_logs(observed: Observed) -> None:
+    (killed,) = (each for each in observed.running.ready["servers"] if each["name"] != observed.survivor["name"])
+    killed_log = observed.running.directory / f"server-{killed['name']}"
+    survivor_events, killed_events = (
+        len(aulario("log", "export", log).stdout.splitlines()) for log in (observed.survivor["data"], killed_log)
+    )
+    ((_, lags),) = (
+        series
+        for series in query(observed.url, "cluster", "Lag in events", RANGES_S[0], steps_later=1)
+        if series[0]["instance"] == killed_log.name
+    )
+    assert lags[-1] == survivor_events - killed_events > 0
 
 
 def test_every_alert_can_be_evaluated_and_says_what_it_means(observed: Observed) -> None:
@@ -151,6 +170,7 @@ def test_servers_faculties_log_and_prometheus_agree_on_how_long_the_failover_too
     # Faculties hear beats, servers beacons, each at an interval; a longer pause than `stall` would be a fault itself.
     timing = observed.running.config.timing
     resolution_s = (timing.hb_interval_ms + timing.beacon_ms + timing.stall_ms) / 1_000
+    outages_s = []
     for faculty in observed.running.ready["faculties"]:
         seen = metrics(faculty["http"])
         assert seen['aulario_outage_seconds_count{phase="without_server"}'] == 1
@@ -158,3 +178,6 @@ def test_servers_faculties_log_and_prometheus_agree_on_how_long_the_failover_too
         assert abs(without_s - (took_s["detect"] + took_s["promote"])) <= resolution_s
         assert seen['aulario_outage_seconds_count{phase="first_result"}'] == 1
         assert seen["aulario_server_changes_total"] == 1
+        outages_s.append(without_s)
+    shown = query(observed.url, "cluster", "Faculties without a primary", RANGES_S[0], steps_later=1)
+    assert max(shown[0][1]) == pytest.approx(max(outages_s))

@@ -59,7 +59,7 @@ def test_every_query_of_its_dashboard_is_answered_with_numbers(chat: RunningChat
     url = chat.ready["prometheus"]["url"]
     expressions = (*panel_expressions([MESSAGES_BOARD]),)
     assert len(expressions) > 20
-    silent = {"messages: annotation Alerts"}
+    silent = {"messages: annotation Critical alerts"}
     wait_for(lambda: set(empty(url, expressions)) <= silent, f"numbers: {empty(url, expressions)}")
 
 

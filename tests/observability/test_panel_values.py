@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from tests.observability.dashboard import DAY_S, find_panel
+from tests.observability.dashboard import DAY_S, color, find_panel
 from tests.observability.queries import GRAFANA, interpolate
 from tests.waiting import WITHIN_S
 
@@ -107,16 +107,16 @@ def test_only_backups_that_can_take_over_are_up_to_date(check, case):
 
 def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
     gauges = {
-        "server-a": ("rsm_epoch", "chat_screens", "chat_groups"), "binder": ("chat_lock_services",),
+        "server-a": ("chat_screens", "chat_groups"), "binder": ("chat_lock_services",),
         "store-1": ("chat_messages",), "faculty-1": ("aulario_inflight",),
     }  # fmt: skip
     inputs = [series("up", instance, "1 1 _ 0+0x5") for instance in gauges]
     inputs += [series(metric, instance, "1 1") for instance, metrics in gauges.items() for metric in metrics]
-    titles = ("cluster: Epoch", "allocation: In progress", *(
+    titles = ("allocation: In progress", *(
         f"messages: {title}" for title in ("Lock services", "Clients", "Groups", "Messages")
     ))  # fmt: skip
     expectations = [each for title in titles for each in (shows(title, 5, 1), shows(title, 30))]
-    check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30), shows("cluster: Firing alerts", 30)])
+    check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30)])
 
 
 def test_every_event_is_counted_in_exactly_one_step(check):
@@ -136,7 +136,7 @@ def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
     a, b = ({"instance": f"server-{name}"} for name in "ab")
     inputs = [
         series("up", "server-a", "1+0x9 0 1+0x20"),
-        series("rsm_replication_lag_seconds", "server-a", "0+0x9 7 0+0x20"),
+        series("cluster_instance:rsm_replication_lag_seconds:max", "server-a", "0+0x9 7 0+0x20"),
         series("rsm_state_diverged", "server-a", "0+0x9 1 0+0x20"),
         series("rsm_state_comparisons_total", "server-a", "0+1x31"),
         series("rsm_state_comparisons_total", "server-b", "0+0x31"),
@@ -166,3 +166,135 @@ def test_targets_of_other_applications_are_not_counted_as_down(check):
         {"series": 'up{instance="router", job="node"}', "values": "0+0x5"},
     ]
     check("1m", inputs, [shows("cluster: Processes down", 300, 0)])
+
+
+def replica(name, role, head_seq, up="1x120", lag="0x120"):
+    """Return a server's series. `head_seq` and `lag` end with "stale" if it stops responding."""
+    instance = f"server-{name}"
+    return [
+        series("up", instance, up),
+        series("rsm_role", instance, up, role=role),
+        series("rsm_head_seq", instance, head_seq),
+        series("rsm_commit_seq", instance, head_seq),
+        series("rsm_replication_lag_events", instance, lag),
+        series("rsm_replication_lag_seconds", instance, lag),
+    ]
+
+
+BACKUP = {"instance": "server-b"}
+
+
+def test_lag_rises_while_the_backup_is_down(check):
+    """The primary writes ten events a minute. The backup stops after three minutes, and is away for over an hour."""
+    inputs = [
+        *replica("a", "primary", "0+10x120"),
+        *replica("b", "backup", "0+10x3 stale _x95 1000+10x20", "1x3 0x95 1x20", "0x3 stale _x95 0x20"),
+    ]
+    check("1m", inputs, [
+        shows("cluster: Lag in events", 3 * 60, (0, BACKUP)),
+        shows("cluster: Lag in events", 4 * 60, (10, BACKUP)),
+        shows("cluster: Lag in events", 90 * 60, (870, BACKUP)),
+        shows("cluster: Lag in time", 90 * 60, (86 * 60, BACKUP)),
+        shows("cluster: Lag in events", 110 * 60, (0, BACKUP)),
+        shows("cluster: Lag in time", 110 * 60, (0, BACKUP)),
+    ], rules=True)  # fmt: skip
+
+
+def test_lag_rises_while_the_backup_is_cut_off_and_reports_none(check):
+    inputs = [*replica("a", "primary", "0+10x120"), *replica("b", "backup", "0+10x10 100x109")]
+    # After 300 s the primary has 600 events. The estimate uses its oldest sample of the last 20 s.
+    check("5s", inputs, [shows("cluster: Lag in events", 301, (460, BACKUP), step_s=2)], rules=True)
+
+
+def test_a_backup_that_is_scraped_before_the_primary_has_no_lag(check):
+    inputs = [*replica("a", "primary", "1000+1000x120"), *replica("b", "backup", "0+1000x120")]
+    check("5s", inputs, [shows("cluster: Lag in events", 300, (0, BACKUP))], rules=True)
+
+
+def test_lag_has_a_gap_for_a_backup_that_never_responded(check):
+    inputs = [*replica("a", "primary", "0+10x120"), series("up", "server-b", "0x120")]
+    check("5s", inputs, [shows("cluster: Lag in events", 300), shows("cluster: Lag in time", 300)], rules=True)
+
+
+def test_lag_rises_while_a_store_is_down(check):
+    inputs = [
+        series("up", "store-1", "1x120"),
+        series("chat_messages", "store-1", "0+10x60 600x59"),
+        series("up", "store-2", "1x3 0x116"),
+        series("chat_messages", "store-2", "0+10x3 stale"),
+    ]
+    lags = (0, {"instance": "store-1"}), (570, {"instance": "store-2"})
+    check("1m", inputs, [shows("messages: Store lag", 90 * 60, *lags)], rules=True)
+
+
+def test_rooms_ignore_a_replaced_primary_that_still_reports_its_role(check):
+    """A frozen primary answers the pending scrape when it resumes, before it learns of its successor."""
+    inputs = []
+    for name, epoch, free in (("a", 7, 167), ("b", 8, 0)):
+        inputs += server(name, "primary", epoch=epoch)
+        inputs.append(series("aulario_rooms", f"server-{name}", f"{free}x5", term="t", kind="classroom", state="free"))
+    check("5s", inputs, [shows("allocation: Free classrooms", 20, 0)], rules=True)
+
+
+def alert(name, severity, values, state="firing"):
+    return series("ALERTS", "server-a", values, alertname=name, severity=severity, alertstate=state)
+
+
+@pytest.mark.parametrize("board", ["cluster", "allocation", "messages"])
+def test_firing_alerts_are_named_and_colored_by_severity(check, board):
+    title = f"{board}: Firing alerts"
+    critical, warning, none, no_data = range(4)
+    inputs = [
+        {"series": 'cluster:rsm_primaries:sum{cluster="c"}', "values": "1 1 1 stale"},
+        alert("LagHigh", "warning", "1 stale", state="pending"),
+        alert("LabsExhausted", "warning", "_ 1 1 stale"),
+        alert("NoPrimary", "critical", "_ _ 1 stale"),
+    ]
+    missing = shows(title, 180, ref=no_data) | {"exp_samples": [{"labels": "{}", "value": -1}]}
+    check("1m", inputs, [
+        shows(title, 0, 0, ref=none), shows(title, 0, ref=warning), shows(title, 0, ref=no_data),
+        shows(title, 60, ref=none), shows(title, 60, ref=critical),
+        shows(title, 120, (1, {"alertname": "LabsExhausted"}), ref=warning),
+        shows(title, 120, (2, {"alertname": "NoPrimary"}), ref=critical),
+        shows(title, 180, ref=none), missing,
+    ])  # fmt: skip
+    panel = find_panel(board, "Firing alerts")
+    assert panel["options"]["textMode"] == "name"
+    assert [target["legendFormat"] for target in panel["targets"]] == [*["{{alertname}}"] * 2, "None", "No data"]
+    assert [color(panel, value) for value in (2, 1, 0, -1)] == ["red", "yellow", "green", "#808080"]
+
+
+def test_failed_requests_count_refusals_and_timeouts_but_not_denials(check):
+    inputs = [series("process_start_time_seconds", "faculty-1", "-100x10")]
+    for status, per_minute in (("ACCEPTED", 50), ("DENIED", 7), ("UNAVAILABLE", 12), ("UNKNOWN", 3)):
+        inputs.append(series("aulario_results_total", "faculty-1", f"0+{per_minute}x10", status=status))
+    failed = (12, {"status": "UNAVAILABLE"}), (3, {"status": "UNKNOWN"})
+    check("1m", inputs, [shows("cluster: Failed requests", 300, *failed)])
+
+
+def test_refused_peers_omit_counters_that_did_not_increase(check):
+    inputs = [
+        series("process_start_time_seconds", "server-a", "-100x10"),
+        series("rsm_auth_refused_total", "server-a", "0x10", socket="batches", reason="revoked"),
+        series("rsm_auth_refused_total", "server-a", "0+2x10", socket="batches", reason="unknown"),
+    ]
+    refused = {"instance": "server-a", "socket": "batches", "reason": "unknown"}
+    check("1m", inputs, [shows("cluster: Refused peers", 300, (2, refused))])
+
+
+def test_faculties_take_one_line_in_the_graph_of_memory(check):
+    usage = {"server-a": 50, "faculty-1": 60, "faculty-2": 60, "faculty-3": 70}
+    inputs = [series("process_resident_memory_bytes", instance, f"{used}x5") for instance, used in usage.items()]
+    check(
+        "1m", inputs, [shows("cluster: Memory", 300, (50, {"instance": "server-a"}), (70, {"instance": "faculties"}))]
+    )
+
+
+def test_a_faculty_keeps_its_name_when_a_scrape_fails(check):
+    inputs = [
+        series("aulario_results_total", "faculty-1", "0+10x19 stale", faculty=1),
+        series("aulario_faculty_info", "faculty-1", "1x19 stale", faculty=1, name="Arts"),
+    ]
+    check(
+        "5s", inputs, [shows("allocation: Throughput by faculty", 100, (2, {"faculty": 1, "name": "Arts"}), step_s=58)]
+    )
