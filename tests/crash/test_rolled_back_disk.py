@@ -29,7 +29,7 @@ def primary() -> Driver:
     driver.become_primary()
     driver.join()
     for waiter in ("first", "second"):
-        driver.ask(waiter, Credit(waiter, 5))
+        driver.submit(waiter, Credit(waiter, 5))
         driver.fsync()
     return driver
 
@@ -70,7 +70,7 @@ def test_without_that_number_the_primary_that_counted_on_it_stops_it(primary: Dr
             tell.message for tell in backup.tick(primary.now) if isinstance(tell, SendMessage) and tell.node == "a"
         ]
         assert isinstance(fetch, Fetch) and fetch.after_seq == batches[-2].last_seq
-        primary.give(fetch)
-        [stop] = primary.told(RolledBack, B.node)
+        primary.deliver(fetch)
+        [stop] = primary.sent(RolledBack, B.node)
         halts = [effect for effect in backup.step(stop, A.node, primary.now) if isinstance(effect, Halt)]
         assert [halt.code for halt in halts] == ["ROLLED_BACK"]

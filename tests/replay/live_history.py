@@ -68,7 +68,7 @@ class LivePrimary:
         for number, step in enumerate(steps):
             if isinstance(step, int):
                 self._commit()
-                self._driver.live(step / 1_000)
+                self._driver.run_for(step / 1_000)
             elif isinstance(step, Reserve) and step.transaction_id == NEW_ID:
                 self._submit(step._replace(transaction_id=f"t{number}"))
                 self._submit(Answer(f"t{number}", step.faculty_id, accept=True))
@@ -94,5 +94,5 @@ class LivePrimary:
         self._driver.replica.submit(object(), RoomsMachine.name, command, self._driver.now)
 
     def _commit(self) -> None:
-        self._driver.take(self._driver.replica.flush(self._driver.now))
+        self._driver.collect(self._driver.replica.flush(self._driver.now))
         self._driver.fsync()

@@ -1,4 +1,4 @@
-"""One replica driven by hand: its disk writes when told, its peer and the witness are the test itself."""
+"""Drives one replica by hand. The test completes its disk writes and plays its peer and the witness."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def register(epoch: int, primary: Member, *in_sync: Member, author: str = "") ->
 
 
 class Driver:
-    """Node `a` unless told otherwise. What it asks for is kept in `effects` until `clear`."""
+    """A replica under test, node `a` by default. Its effects accumulate in `effects` until `clear`."""
 
     def __init__(
         self, me: Member = A, log: MemoryLog | None = None, now_us: int = BOOT_US, machines: Sequence[Machine] = ()
@@ -72,56 +72,55 @@ class Driver:
 
     # -- inputs
 
-    def take(self, effects: Sequence[Effect]) -> None:
+    def collect(self, effects: Sequence[Effect]) -> None:
         self.effects += effects
         self.writes += [effect for effect in effects if isinstance(effect, PersistWrite)]
 
-    def give(self, message: Message, sender: str | None = None) -> None:
-        """From whom it says it comes; the witness says what only it does, and everything else comes from the other
-        node."""
+    def deliver(self, message: Message, sender: str | None = None) -> None:
+        """Deliver a message. By default the sender is the witness, the node that the message names, or the peer."""
         if sender is None:
-            other = B.node if self.me.node == A.node else A.node
-            sender = WITNESS if isinstance(message, Registered | Granted) else sender_of(message) or other
-        self.take(self.replica.step(message, sender, self.now))
+            peer = B.node if self.me.node == A.node else A.node
+            sender = WITNESS if isinstance(message, Registered | Granted) else sender_of(message) or peer
+        self.collect(self.replica.step(message, sender, self.now))
 
     def tick(self, after_ms: float = 0) -> None:
-        """Time passes in which the process does not run, then it does."""
+        """Advance the clock while the process is paused, then tick once."""
         self.now_us += int(after_ms * 1_000)
-        self.take(self.replica.tick(self.now))
+        self.collect(self.replica.tick(self.now))
 
-    def live(self, ms: float) -> None:
-        """Time passes; the process runs all the while, and its disk works."""
+    def run_for(self, ms: float) -> None:
+        """Advance the clock with regular ticks and completed writes."""
         until_us = self.now_us + int(ms * 1_000)
         while self.now_us < until_us:
             self.tick(min(until_us - self.now_us, TIMING.beacon_us) / 1_000)
             self.fsync()
 
     def fsync(self, writes_max: int = 1_000) -> None:
-        """What was asked for is written, also what that leads to."""
+        """Complete the pending writes, including any that they trigger."""
         while self.writes and writes_max:
             writes_max -= 1
             persist = self.writes.popleft()
             self.log.write(persist.write)
-            self.take(self.replica.persisted(persist.serial, self.now))
+            self.collect(self.replica.persisted(persist.serial, self.now))
 
-    def ask(self, waiter: Any, command: Credit | ReadTotal) -> Any:
-        """Submit and flush; a refusal comes back at once."""
-        refused = self.replica.submit(waiter, Ledger.name, command, self.now)
-        self.take(self.replica.flush(self.now))
-        return refused
+    def submit(self, waiter: Any, command: Credit | ReadTotal) -> Any:
+        """Submit a command and flush. Return the refusal, if there is one."""
+        refusal = self.replica.submit(waiter, Ledger.name, command, self.now)
+        self.collect(self.replica.flush(self.now))
+        return refusal
 
-    # -- what it did
+    # -- outputs
 
     def clear(self) -> None:
         self.effects = []
 
-    def told(self, kind: type[Kind], node: str | None = None) -> list[Kind]:
-        """Messages of one kind, to one node or to anyone."""
-        tells = [effect for effect in self.effects if isinstance(effect, SendMessage)]
-        return [tell.message for tell in tells if isinstance(tell.message, kind) and node in (None, tell.node)]
+    def sent(self, kind: type[Kind], node: str | None = None) -> list[Kind]:
+        """Return the sent messages of one type, optionally only those to `node`."""
+        sends = [effect for effect in self.effects if isinstance(effect, SendMessage)]
+        return [send.message for send in sends if isinstance(send.message, kind) and node in (None, send.node)]
 
-    def asked_witness(self) -> CompareAndSwap | None:
-        swaps = self.told(CompareAndSwap, WITNESS)
+    def last_swap(self) -> CompareAndSwap | None:
+        swaps = self.sent(CompareAndSwap, WITNESS)
         return swaps[-1] if swaps else None
 
     def beacons(self) -> list[Beacon]:
@@ -147,20 +146,20 @@ class Driver:
     # -- whole steps of the protocol
 
     def grant_swap(self) -> None:
-        """The witness takes the swap asked for last and says so."""
-        swap = self.asked_witness()
-        assert swap is not None, "it has asked for no swap"
-        self.give(Registered(register(swap.epoch + 1, swap.primary, *swap.in_sync, author=swap.author), 0))
+        """Deliver the witness's acceptance of the latest compare-and-swap."""
+        swap = self.last_swap()
+        assert swap is not None, "the node has requested no swap"
+        self.deliver(Registered(register(swap.epoch + 1, swap.primary, *swap.in_sync, author=swap.author), 0))
 
-    def hear_the_same(self, said_us: int = 0) -> None:
-        """The witness repeats the register that this node knows."""
-        known = self.replica.node.register
-        assert known is not None, "it knows none"
-        self.give(Registered(known, said_us))
+    def repeat_register(self, said_us: int = 0) -> None:
+        """Deliver the node's current register again, as a reply from the witness."""
+        current_register = self.replica.node.register
+        assert current_register is not None, "the node has no register"
+        self.deliver(Registered(current_register, said_us))
 
     def become_primary(self) -> None:
-        """Named by the register, it claims and opens epoch 2 alone (R6)."""
-        self.give(Registered(register(1, self.me, A, B), 0))
+        """Become the only in-sync node and the primary of epoch 2 (R6)."""
+        self.deliver(Registered(register(1, self.me, A, B), 0))
         self.fsync()
         self.tick()
         self.grant_swap()
@@ -171,19 +170,21 @@ class Driver:
     def ack(
         self, member: Member = B, seq: int | None = None, epoch: int | None = None, hash_: bytes | None = None
     ) -> None:
-        """`member` has made everything up to `seq` durable."""
+        """Deliver `member`'s acknowledgement that it has fsynced the log up to `seq`."""
         seq = self.head_seq if seq is None else seq
-        found = self.replica.node.chain.hash_at(seq) or bytes(32)
-        self.give(Ack(CLUSTER, self.epoch if epoch is None else epoch, member, seq, hash_ or found))
+        chain_hash = self.replica.node.chain.hash_at(seq) or bytes(32)
+        self.deliver(Ack(CLUSTER, self.epoch if epoch is None else epoch, member, seq, hash_ or chain_hash))
 
     def ack_beacon(self, member: Member = B, sent_us: int | None = None, seq: int | None = None) -> None:
-        """`member` answers a beacon sent at `sent_us`, with everything durable and folded up to `seq`."""
+        """Deliver `member`'s reply to a beacon sent at `sent_us`, with the log fsynced and applied up to `seq`."""
         seq = self.head_seq if seq is None else seq
         hash_ = self.replica.node.chain.hash_at(seq) or bytes(32)
-        self.give(BeaconAck(CLUSTER, self.epoch, member, self.now_us if sent_us is None else sent_us, seq, hash_, seq))
+        self.deliver(
+            BeaconAck(CLUSTER, self.epoch, member, self.now_us if sent_us is None else sent_us, seq, hash_, seq)
+        )
 
     def join(self) -> None:
-        """`b` is heard, becomes pending, is counted in; the next epoch opens with both."""
+        """Add `b` to the in-sync set, which opens the next epoch."""
         self.ack_beacon()
         self.fsync()
         self.tick(1)
@@ -194,18 +195,17 @@ class Driver:
         self.clear()
 
     def follow(self, epoch: int = 3) -> None:
-        """It follows the other node, both in sync."""
-        other = B if self.me == A else A
-        self.give(Registered(register(epoch, other, A, B), 0))
+        """Become an in-sync backup of the other node."""
+        peer = B if self.me == A else A
+        self.deliver(Registered(register(epoch, peer, A, B), 0))
         self.fsync()
         self.clear()
 
 
-def credited(driver: Driver) -> dict[Any, Any]:
-    """Answers by waiter."""
+def answers_by_waiter(driver: Driver) -> dict[Any, Any]:
     return {answer.waiter: answer.answer for answer in driver.answers()}
 
 
-def refused(answer: Any) -> str:
+def refusal_code(answer: Any) -> str:
     assert isinstance(answer, Refusal)
     return answer.code

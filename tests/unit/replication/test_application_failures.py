@@ -17,7 +17,7 @@ from es.machine import Accepted, Event, ReadResult, Refused, UnknownEvent
 from es.replication.effects import BUSY, ApplicationFailed, Halt, Refusal
 from es.replication.fold import Fold
 from es.replication.role_transitions import Role
-from tests.unit.replication.driver import Driver, credited
+from tests.unit.replication.driver import Driver, answers_by_waiter
 
 FAILED = Refusal("FAILED")
 
@@ -88,7 +88,7 @@ def submit(driver, waiter, command):
 
 
 def commit(driver):
-    driver.take(driver.replica.flush(driver.now))
+    driver.collect(driver.replica.flush(driver.now))
     driver.fsync()
 
 
@@ -151,7 +151,7 @@ def test_a_bug_fails_only_its_own_request(bug):
     submit(driver, "committed", accept(note("committed")))
     commit(driver)
     submit(driver, "in flight", accept(note("in flight")))
-    driver.take(driver.replica.flush(driver.now))
+    driver.collect(driver.replica.flush(driver.now))
     submit(driver, "before", accept(note("before")))
     size = driver.replica.leading.open_batch.bytes
 
@@ -160,7 +160,7 @@ def test_a_bug_fails_only_its_own_request(bug):
     submit(driver, "after", accept(note("after")))
     commit(driver)
 
-    assert stored_bodies(driver) == list(credited(driver)) == ["committed", "in flight", "before", "after"]
+    assert stored_bodies(driver) == list(answers_by_waiter(driver)) == ["committed", "in flight", "before", "after"]
     assert [answer.seq for answer in driver.answers()] == [seq for seq, _ in notes_of(driver).bodies]
     assert driver.replica.leading.waiting == 0
     [failure] = failures(driver)
@@ -227,11 +227,11 @@ def test_retries_cause_one_rebuild_in_ten_seconds():
     driver, rebuilt = primary(), []
     for _ in range(3):
         for _ in range(2):
-            before = notes_of(driver)
+            old_machine = notes_of(driver)
             assert submit(driver, "w", BUGS["evolve raises"]) == FAILED
-            rebuilt.append(notes_of(driver) is not before)
+            rebuilt.append(notes_of(driver) is not old_machine)
             commit(driver)
-        driver.live(6_000)
+        driver.run_for(6_000)
     assert rebuilt == [True, False, False, False, True, False]
     assert len(failures(driver)) == 6
     assert stored_bodies(driver) == []
@@ -249,12 +249,12 @@ def test_failing_timers_are_retried_after_ten_seconds_without_spinning(timer):
     assert driver.replica.deadline(driver.now) > driver.now_us
     assert submit(driver, "w", accept(note("served"))) is None
     commit(driver)
-    driver.live(9_900)
+    driver.run_for(9_900)
     assert [failure.step for failure in failures(driver)] == ["due"]
     notes_of(driver).timer = lambda: [note("expired", "Timer")]
-    driver.live(50)
+    driver.run_for(50)
     assert stored_bodies(driver) == ["served"]
-    driver.live(100)
+    driver.run_for(100)
     assert stored_bodies(driver) == ["served", "expired"]
 
 
@@ -271,7 +271,7 @@ def test_timer_events_that_do_not_fit_one_batch_are_spread_over_several():
     driver = primary()
     notes = notes_of(driver)
     notes.timer = lambda: [note("x" * 400_000)] * (5 - len(notes.bodies))
-    driver.live(300)
+    driver.run_for(300)
     assert len(stored_bodies(driver)) == 5
     assert not failures(driver)
 
@@ -281,10 +281,10 @@ def test_an_invalid_deadline_is_contained(deadline, count):
     driver = primary()
     notes_of(driver).next_deadline = deadline
     assert driver.replica.deadline(driver.now) > driver.now_us
-    driver.live(1_000)
+    driver.run_for(1_000)
     assert submit(driver, "w", lambda: ReadResult("read")) is None
     commit(driver)
-    assert credited(driver) == {"w": "read"}
+    assert answers_by_waiter(driver) == {"w": "read"}
     assert len(failures(driver)) == count
 
 
@@ -310,13 +310,13 @@ def test_a_failing_extend_is_undone():
     ],
 )
 def test_a_logged_event_that_cannot_be_applied_halts_with_one_line(type_, code, cause):
-    old = primary()
-    head = old.log.head()
+    old_primary = primary()
+    head = old_primary.log.head()
     entries = [LogEntry(0, "notes", *note()), LogEntry(1, "notes", *note((), type_)._replace(version=4))]
     batch = encode_batch(head.epoch, head.seq + 1, head.hash, head.ts_us + 1, entries)
-    old.log.write(LogWrite([batch], commit_seq=batch.last_seq))
+    old_primary.log.write(LogWrite([batch], commit_seq=batch.last_seq))
 
-    driver = Driver(log=old.log, machines=[Notes()])
+    driver = Driver(log=old_primary.log, machines=[Notes()])
     driver.tick()
     [halt] = [effect for effect in driver.effects if isinstance(effect, Halt)]
     assert halt.code == code and "\n" not in halt.sentence

@@ -1,4 +1,4 @@
-"""A node's chain: what is durable, what is still in memory, and what has been cut off."""
+"""A node's chain of batches: on disk, in memory and truncated."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from es.log.memory import MemoryLog
 from es.replication.batch_chain import BatchChain
 
 
-def make(first_seq: int, prev_hash: bytes, events: int = 1, epoch: int = 1, size: int = 0) -> Batch:
+def make_batch(first_seq: int, prev_hash: bytes, events: int = 1, epoch: int = 1, size: int = 0) -> Batch:
     builder = BatchBuilder(epoch, first_seq, prev_hash, first_seq)
     for _ in range(events):
         builder.add("ledger", ("Credited", 1, "client", "", bytes(size)))
@@ -20,11 +20,19 @@ def make(first_seq: int, prev_hash: bytes, events: int = 1, epoch: int = 1, size
 
 
 def grow(count: int, after: Batch | None = None, events: int = 3, epoch: int = 1, size: int = 0) -> list[Batch]:
-    """`count` batches of `events` events each."""
+    """Return `count` chained batches of `events` events each."""
     batches: list[Batch] = []
     for _ in range(count):
-        last = batches[-1] if batches else after
-        batches.append(make(last.last_seq + 1 if last else 1, last.hash if last else GENESIS_HASH, events, epoch, size))
+        previous_batch = batches[-1] if batches else after
+        batches.append(
+            make_batch(
+                previous_batch.last_seq + 1 if previous_batch else 1,
+                previous_batch.hash if previous_batch else GENESIS_HASH,
+                events,
+                epoch,
+                size,
+            )
+        )
     return batches
 
 
@@ -36,19 +44,19 @@ def durable(batches: list[Batch]) -> BatchChain:
 
 
 BATCHES = grow(4)
-"""Ends at 3, 6, 9 and 12."""
+"""The batches end at seqs 3, 6, 9 and 12."""
 
 
 @pytest.fixture(params=[0, 1, 2, 4], ids=lambda count: f"{count} on disk")
 def chain(request: pytest.FixtureRequest) -> BatchChain:
-    """BATCHES, the first ones on disk and the others in memory."""
+    """A chain of BATCHES, with the first `request.param` on disk and the rest in memory."""
     chain = durable(BATCHES[: request.param])
     for batch in BATCHES[request.param :]:
         chain.append(batch)
     return chain
 
 
-def test_hash_at_knows_batch_ends_only(chain: BatchChain) -> None:
+def test_hash_at_returns_a_hash_only_at_batch_ends(chain: BatchChain) -> None:
     expected = {0: GENESIS_HASH} | {batch.last_seq: batch.hash for batch in BATCHES}
     assert {seq: hash_ for seq in range(15) if (hash_ := chain.hash_at(seq))} == expected
 
@@ -58,42 +66,42 @@ def test_end_at_or_below_is_the_nearest_batch_end(chain: BatchChain) -> None:
     assert [chain.end_at_or_below(seq) for seq in range(15)] == [ends[min(seq // 3, 4)] for seq in range(15)]
 
 
-def test_batch_at_holds_the_seq(chain: BatchChain) -> None:
+def test_batch_at_returns_the_batch_that_contains_the_seq(chain: BatchChain) -> None:
     assert [chain.batch_at(seq) for seq in range(1, 13)] == [BATCHES[(seq - 1) // 3] for seq in range(1, 13)]
     assert chain.batch_at(13) is None
 
 
-def test_after_goes_on_from_disk_to_memory_without_a_gap(chain: BatchChain) -> None:
+def test_after_reads_from_disk_and_memory_without_a_gap(chain: BatchChain) -> None:
     for number in range(5):
         assert list(chain.after(3 * number)) == BATCHES[number:]
 
 
 @pytest.mark.parametrize("cut", [0, 3, 6, 9, 12])
-def test_what_is_cut_off_is_gone_before_the_disk_knows(chain: BatchChain, cut: int) -> None:
+def test_truncated_batches_are_hidden_before_the_disk_is_truncated(chain: BatchChain, cut: int) -> None:
     chain.truncate_after(cut)
-    kept = BATCHES[: cut // 3]
-    assert chain.head == (head_of(kept[-1]) if kept else EMPTY)
+    remaining_batches = BATCHES[: cut // 3]
+    assert chain.head == (head_of(remaining_batches[-1]) if remaining_batches else EMPTY)
     assert chain.durable.seq <= cut
     assert [chain.hash_at(batch.last_seq) for batch in BATCHES[cut // 3 :]] == [None] * (4 - cut // 3)
-    assert list(chain.after(0)) == kept
+    assert list(chain.after(0)) == remaining_batches
     assert chain.batch_at(cut + 1) is None
 
 
 @pytest.mark.parametrize("cut", [0, 3, 6])
-def test_what_replaces_it_answers_for_the_chain(chain: BatchChain, cut: int) -> None:
-    """Also where a batch of the old history ended and none of the new one does: the disk holds it still."""
+def test_batches_appended_after_truncation_replace_those_still_on_disk(chain: BatchChain, cut: int) -> None:
+    """The disk still has the old batches, which end at other seqs than the new ones."""
     chain.truncate_after(cut)
-    kept = BATCHES[: cut // 3]
-    others = grow(2, kept[-1] if kept else None, events=4, epoch=2)
-    for batch in others:
+    remaining_batches = BATCHES[: cut // 3]
+    new_batches = grow(2, remaining_batches[-1] if remaining_batches else None, events=4, epoch=2)
+    for batch in new_batches:
         chain.append(batch)
-    ends = {0: GENESIS_HASH} | {batch.last_seq: batch.hash for batch in (*kept, *others)}
+    ends = {0: GENESIS_HASH} | {batch.last_seq: batch.hash for batch in (*remaining_batches, *new_batches)}
     assert {seq: hash_ for seq in range(15) if (hash_ := chain.hash_at(seq))} == ends
-    assert list(chain.after(0)) == [*kept, *others]
-    assert chain.batch_at(cut + 4) == others[0]
+    assert list(chain.after(0)) == [*remaining_batches, *new_batches]
+    assert chain.batch_at(cut + 4) == new_batches[0]
 
 
-def test_a_chain_is_cut_between_batches_only(chain: BatchChain) -> None:
+def test_truncation_inside_a_batch_is_rejected(chain: BatchChain) -> None:
     with pytest.raises(AssertionError, match="between batches"):
         chain.truncate_after(4)
 
@@ -101,14 +109,14 @@ def test_a_chain_is_cut_between_batches_only(chain: BatchChain) -> None:
 @pytest.mark.parametrize(
     "batch",
     [
-        make(14, BATCHES[-1].hash),
-        make(13, BATCHES[0].hash),
-        make(13, BATCHES[-1].hash, epoch=0),
+        make_batch(14, BATCHES[-1].hash),
+        make_batch(13, BATCHES[0].hash),
+        make_batch(13, BATCHES[-1].hash, epoch=0),
         BatchBuilder(1, 13, BATCHES[-1].hash, 0),
     ],
     ids=["a gap", "another predecessor", "a lower epoch", "an earlier time"],
 )
-def test_what_does_not_continue_the_chain_never_reaches_the_disk(batch: Batch | BatchBuilder) -> None:
+def test_batch_that_does_not_continue_the_chain_is_not_written(batch: Batch | BatchBuilder) -> None:
     if isinstance(batch, BatchBuilder):
         batch.add("ledger", ("Credited", 1, "client", "", None))
         batch = batch.seal()
@@ -119,7 +127,7 @@ def test_what_does_not_continue_the_chain_never_reaches_the_disk(batch: Batch | 
     assert chain.log.head().seq == BATCHES[-1].last_seq
 
 
-def test_only_what_is_durable_and_committed_is_released() -> None:
+def test_only_durable_and_committed_batches_are_released_from_memory() -> None:
     chain = durable([])
     for batch in BATCHES:
         chain.append(batch)

@@ -1,4 +1,4 @@
-"""R1 as a table: how far is the log committed, and how many copies has it."""
+"""R1: the commit point and the number of copies, for given acknowledgements."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ B_WIPED = Member("b", "b2")
         (0, {ME, B}, {B: 5}, 0),
     ],
 )
-def test_the_commit_point(durable_seq: int, required: set[Member], acked: Mapping[Member, int], point: int) -> None:
+def test_commit_point_is_the_lowest_seq_that_all_required_members_have(
+    durable_seq: int, required: set[Member], acked: Mapping[Member, int], point: int
+) -> None:
     assert commit_point(ME, durable_seq, required, acked) == point
 
 
@@ -45,10 +47,10 @@ def test_the_commit_point(durable_seq: int, required: set[Member], acked: Mappin
         ({B_WIPED: 9}, 1),
     ],
 )
-def test_the_number_of_copies(acked: Mapping[Member, int], count: int) -> None:
+def test_copies_counts_the_nodes_that_acknowledged_the_seq(acked: Mapping[Member, int], count: int) -> None:
     assert copies(ME, 5, {ME, B, C}, acked) == count
 
 
 @pytest.mark.parametrize(("acked", "count"), [({B: 5}, 1), ({B_WIPED: 5}, 1), ({B: 5, B_WIPED: 9}, 2)])
-def test_a_node_whose_disk_was_replaced_holds_one_copy_at_most(acked: Mapping[Member, int], count: int) -> None:
+def test_node_with_a_replaced_disk_counts_as_at_most_one_copy(acked: Mapping[Member, int], count: int) -> None:
     assert copies(ME, 5, {ME, B, B_WIPED}, acked) == count

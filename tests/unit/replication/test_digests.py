@@ -37,10 +37,10 @@ def points_of(driver: Driver) -> list[tuple[int, int]]:
 def credit_batches(*seconds: int, size: int = 1) -> list[Batch]:
     """Return a chain of batches with these timestamps, each with `size` credits of 1."""
     batches: list[Batch] = []
-    for at in seconds:
+    for second in seconds:
         seq, hash_ = (batches[-1].last_seq, batches[-1].hash) if batches else (0, GENESIS_HASH)
         entries = [LogEntry(n, Ledger.name, "Credited", 1, "client", f"{seq + n}", (1,)) for n in range(size)]
-        batches.append(encode_batch(3, seq + 1, hash_, WALL_US + at * SECOND_US, entries))
+        batches.append(encode_batch(3, seq + 1, hash_, WALL_US + second * SECOND_US, entries))
     return batches
 
 
@@ -52,35 +52,35 @@ def backup() -> Driver:
 
 def replicate(driver: Driver, batches: list[Batch]) -> None:
     for batch in batches:
-        driver.give(Frame(CLUSTER, 3, batch.last_seq, batch.data))
+        driver.deliver(Frame(CLUSTER, 3, batch.last_seq, batch.data))
         driver.fsync()
 
 
 def beacon(driver: Driver, head: Batch, second: int) -> None:
     ts_us = WALL_US + second * SECOND_US
-    driver.give(Beacon(register(3, A, A, B), head.last_seq, head.hash, head.last_seq, ts_us, second))
+    driver.deliver(Beacon(register(3, A, A, B), head.last_seq, head.hash, head.last_seq, ts_us, second))
 
 
-def test_an_idle_primary_reaches_one_point_per_interval() -> None:
+def test_idle_primary_computes_one_digest_per_interval() -> None:
     driver = Driver()
     driver.become_primary()
-    driver.ask("ana", Credit("r1", 5))
+    driver.submit("ana", Credit("r1", 5))
     points = points_of(driver)
-    driver.live(2 * SMALL_LOG_INTERVAL_US / 1_000)
+    driver.run_for(2 * SMALL_LOG_INTERVAL_US / 1_000)
     assert points == [(driver.head_seq, 5)] * 2
 
 
 def test_a_busy_primary_hashes_the_state_before_the_first_batch_of_an_interval() -> None:
     driver = Driver()
     driver.become_primary()
-    driver.ask("ana", Credit("r1", 5))
+    driver.submit("ana", Credit("r1", 5))
     points, seq = points_of(driver), driver.head_seq
     driver.now_us += SMALL_LOG_INTERVAL_US
-    driver.ask("ana", Credit("r2", 7))
+    driver.submit("ana", Credit("r2", 7))
     assert points == [(seq, 5)]
 
 
-def test_a_backup_finds_the_points_in_the_log_and_in_beacons() -> None:
+def test_backup_derives_digest_points_from_batches_and_beacons() -> None:
     driver, batches = backup(), credit_batches(1, 9, 10, 19, 35)
     points = points_of(driver)
     replicate(driver, batches)
@@ -91,7 +91,7 @@ def test_a_backup_finds_the_points_in_the_log_and_in_beacons() -> None:
     assert points[2:] == [(5, 5)]
 
 
-def test_a_backup_that_is_catching_up_skips_old_points() -> None:
+def test_backup_that_is_catching_up_skips_old_digest_points() -> None:
     driver, batches = backup(), credit_batches(1, 11, 21, 31, 41)
     points = points_of(driver)
     beacon(driver, batches[-1], 42)
@@ -99,10 +99,14 @@ def test_a_backup_that_is_catching_up_skips_old_points() -> None:
     assert points == [(4, 4)]
 
 
-def test_a_long_log_has_fewer_points() -> None:
+def test_long_log_has_fewer_digest_points() -> None:
     driver = backup()
-    first = -(WALL_US // SECOND_US) % (INTERVAL_US // SECOND_US)
-    batches = credit_batches(*range(first, first + 4), *range(first + 10, first + 71, 10), size=SMALL_LOG_EVENTS // 4)
+    first_second = -(WALL_US // SECOND_US) % (INTERVAL_US // SECOND_US)
+    batches = credit_batches(
+        *range(first_second, first_second + 4),
+        *range(first_second + 10, first_second + 71, 10),
+        size=SMALL_LOG_EVENTS // 4,
+    )
     points = points_of(driver)
     replicate(driver, batches)
     assert [seq for seq, _ in points] == [batches[-3].last_seq]
@@ -114,8 +118,8 @@ def digest(node: str, seq: int, state: str = "good", batch: str = "x", layout: s
 
 def comparer_with(servers: str, *digests: StateDigest) -> DigestComparer:
     comparer = DigestComparer("a", servers)
-    for one in digests:
-        comparer.add(one)
+    for state_digest in digests:
+        comparer.add(state_digest)
     return comparer
 
 
@@ -128,7 +132,7 @@ def test_digests_of_different_points_or_layouts_are_not_compared(other: StateDig
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_a_mismatch_counts_once_and_ends_with_the_next_match(order: int) -> None:
+def test_digest_mismatch_counts_once_and_is_cleared_by_the_next_match(order: int) -> None:
     pair = [digest("a", 1), digest("b", 1, "bad")][::order]
     comparer = comparer_with("ab", *pair, *pair, digest("a", 2))
     assert (comparer.comparisons, comparer.mismatches, comparer.differing(), comparer.outliers()) == (1, 1, ["b"], [])
@@ -152,8 +156,8 @@ def test_only_a_majority_identifies_outliers(servers: str, states: str, outliers
 
 
 def test_the_outlier_stays_known_while_the_next_digests_arrive() -> None:
-    first = digest("a", 1), digest("b", 1), digest("c", 1, "bad")
-    assert comparer_with("abc", *first, digest("a", 2), digest("c", 2, "bad")).outliers() == ["c"]
+    first_digests = digest("a", 1), digest("b", 1), digest("c", 1, "bad")
+    assert comparer_with("abc", *first_digests, digest("a", 2), digest("c", 2, "bad")).outliers() == ["c"]
 
 
 @pytest.mark.parametrize(("ahead", "comparisons"), [(DIGESTS_KEPT, 1), (DIGESTS_KEPT + 1, 0)])

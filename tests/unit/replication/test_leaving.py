@@ -1,4 +1,4 @@
-"""R11 and R12: a node leaves in good order, and nobody waits for its silence."""
+"""R11 and R12: switchover and clean shutdown, which do not wait for a timeout."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from es.replication.effects import WITNESS
 from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Leaving, Prevote
 from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, ReadTotal
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refused
+from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code
 
 
 def primary_in_sync() -> Driver:
@@ -16,74 +16,78 @@ def primary_in_sync() -> Driver:
     return driver
 
 
-def test_r11_a_primary_finishes_what_is_under_way_and_takes_nothing_new() -> None:
+def test_r11_leaving_primary_finishes_pending_requests_and_refuses_new_ones() -> None:
     driver = primary_in_sync()
-    driver.ask("x", Credit("x", 5))
-    driver.take(driver.replica.leave(driver.now))
-    assert refused(driver.ask("y", Credit("y", 1))) == refused(driver.ask("z", ReadTotal())) == "NOT_ACTIVE"
-    assert not driver.told(Leaving)
+    driver.submit("x", Credit("x", 5))
+    driver.collect(driver.replica.leave(driver.now))
+    assert (
+        refusal_code(driver.submit("y", Credit("y", 1)))
+        == refusal_code(driver.submit("z", ReadTotal()))
+        == "NOT_ACTIVE"
+    )
+    assert not driver.sent(Leaving)
     driver.fsync()
     driver.ack()
     assert [answer.waiter for answer in driver.answers()] == ["x"]
 
 
-def test_r11_the_heir_has_answered_a_beacon_with_everything() -> None:
+def test_r11_switchover_waits_for_a_fresh_acknowledgement_of_the_whole_log() -> None:
     driver = primary_in_sync()
     driver.tick(10)
     before_us = driver.now_us - 5_000
-    driver.take(driver.replica.leave(driver.now))
+    driver.collect(driver.replica.leave(driver.now))
     driver.ack_beacon(sent_us=before_us)
     driver.ack_beacon(seq=driver.head_seq - 1)
-    assert not driver.told(Leaving)
+    assert not driver.sent(Leaving)
     driver.ack_beacon()
-    assert driver.told(Leaving) == [Leaving(CLUSTER, driver.epoch, A)] == driver.told(Leaving, WITNESS)
+    assert driver.sent(Leaving) == [Leaving(CLUSTER, driver.epoch, A)] == driver.sent(Leaving, WITNESS)
 
 
-def test_r11_the_heir_is_told_once_its_primary_leads_no_more() -> None:
+def test_r11_primary_notifies_its_successor_after_stepping_down() -> None:
     driver = primary_in_sync()
-    driver.take(driver.replica.leave(driver.now))
+    driver.collect(driver.replica.leave(driver.now))
     driver.ack_beacon()
     driver.clear()
     driver.tick(TIMING.beacon_us / 1_000)
-    assert not driver.told(Heartbeat), "the witness would take it for a sign of life"
-    driver.hear_the_same()
+    assert not driver.sent(Heartbeat), "the witness would take it for a sign of life"
+    driver.repeat_register()
     assert driver.replica.role is Role.FOLLOWING
-    assert driver.told(Leaving, "b") == [Leaving(CLUSTER, driver.epoch, A)]
+    assert driver.sent(Leaving, "b") == [Leaving(CLUSTER, driver.epoch, A)]
 
 
-def test_r11_a_primary_stays_without_an_heir_or_a_witness() -> None:
-    for has_heir in (False, True):
+def test_r11_switchover_is_abandoned_without_a_successor_or_the_witness() -> None:
+    for has_successor in (False, True):
         driver = primary_in_sync()
-        driver.take(driver.replica.leave(driver.now))
-        if has_heir:
+        driver.collect(driver.replica.leave(driver.now))
+        if has_successor:
             driver.ack_beacon()
         driver.tick(TIMING.lease_us / 1_000)
         assert driver.replica.active
-        assert driver.replica.has_left(driver.now), "nothing more comes of it"
-        assert driver.ask("x", Credit("x", 5)) is None
+        assert driver.replica.has_left(driver.now), "the switchover has ended"
+        assert driver.submit("x", Credit("x", 5)) is None
 
 
-def test_r11_a_lead_that_nobody_takes_is_claimed_again_unless_the_node_ends() -> None:
-    for ends in (False, True):
+def test_r11_primary_reclaims_an_untaken_role_unless_it_is_shutting_down() -> None:
+    for is_stopping in (False, True):
         driver = primary_in_sync()
-        driver.take(driver.replica.leave(driver.now, ends=ends))
+        driver.collect(driver.replica.leave(driver.now, ends=is_stopping))
         driver.ack_beacon()
-        driver.hear_the_same()
+        driver.repeat_register()
         driver.clear()
-        driver.live(TIMING.grace_us / 1_000 - 1)
-        assert not driver.told(CompareAndSwap)
-        driver.live(2 * TIMING.beacon_us / 1_000)
-        assert bool(driver.told(CompareAndSwap)) is not ends
+        driver.run_for(TIMING.grace_us / 1_000 - 1)
+        assert not driver.sent(CompareAndSwap)
+        driver.run_for(2 * TIMING.beacon_us / 1_000)
+        assert bool(driver.sent(CompareAndSwap)) is not is_stopping
 
 
-def test_r11_an_heir_takes_over_at_once() -> None:
+def test_r11_successor_takes_over_without_waiting_for_a_timeout() -> None:
     driver = Driver(B)
     driver.follow()
-    driver.give(Leaving(CLUSTER, driver.epoch - 1, A), "a")
-    assert not driver.told(Prevote), "that epoch is over"
-    driver.give(Leaving(CLUSTER, driver.epoch, A), "a")
-    assert driver.told(Prevote, WITNESS)
-    driver.give(Granted(CLUSTER, driver.epoch, B))
+    driver.deliver(Leaving(CLUSTER, driver.epoch - 1, A), "a")
+    assert not driver.sent(Prevote), "that epoch is over"
+    driver.deliver(Leaving(CLUSTER, driver.epoch, A), "a")
+    assert driver.sent(Prevote, WITNESS)
+    driver.deliver(Granted(CLUSTER, driver.epoch, B))
     driver.fsync()
     driver.grant_swap()
     driver.fsync()
@@ -91,23 +95,23 @@ def test_r11_an_heir_takes_over_at_once() -> None:
     assert driver.replica.promotion.cause == "switchover"
 
 
-def test_r12_a_backup_that_ends_is_taken_out_at_once() -> None:
+def test_r12_stopping_backup_is_removed_from_in_sync_at_once() -> None:
     driver = primary_in_sync()
     driver.tick(2 * TIMING.beacon_us / 1_000)
     driver.clear()
-    driver.give(Leaving(CLUSTER, driver.epoch, B), "b")
-    swap = driver.asked_witness()
+    driver.deliver(Leaving(CLUSTER, driver.epoch, B), "b")
+    swap = driver.last_swap()
     assert swap is not None
     assert swap.in_sync == (A,)
 
 
-def test_r12_a_backup_that_ends_acknowledges_nothing_more() -> None:
+def test_r12_stopping_backup_sends_no_more_acknowledgements() -> None:
     driver = Driver(B)
     driver.follow()
-    driver.take(driver.replica.leave(driver.now, ends=True))
-    assert driver.told(Leaving, "a") == [Leaving(CLUSTER, driver.epoch, B)]
-    driver.live(2 * TIMING.beacon_us / 1_000)
-    assert not driver.told(Ack)
+    driver.collect(driver.replica.leave(driver.now, ends=True))
+    assert driver.sent(Leaving, "a") == [Leaving(CLUSTER, driver.epoch, B)]
+    driver.run_for(2 * TIMING.beacon_us / 1_000)
+    assert not driver.sent(Ack)
     assert not driver.replica.has_left(driver.now)
-    driver.live(TIMING.grace_us / 1_000)
+    driver.run_for(TIMING.grace_us / 1_000)
     assert driver.replica.has_left(driver.now)

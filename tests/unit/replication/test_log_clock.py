@@ -1,4 +1,4 @@
-"""R13: the log's time. Only the primary reads a clock, and no jump of it moves a deadline."""
+"""R13: log time. Only the primary reads a clock, and a clock jump does not move deadlines."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ def kernel_events(driver: Driver) -> list[Any]:
     return [read(entry) for batch in driver.published() for entry in batch.entries if entry.application == APPLICATION]
 
 
-def taken_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
-    """Its primary is silent for so long, and it leads: the time of its epoch's first batch, and what that says."""
+def take_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
+    """Take over after `after_us` of silence. Return the new epoch's start time and the published kernel events."""
     driver.tick(after_us / 1_000)
-    driver.give(Granted(CLUSTER, driver.epoch, driver.me))
+    driver.deliver(Granted(CLUSTER, driver.epoch, driver.me))
     driver.fsync()
     driver.clear()
     driver.tick(2 * TIMING.beacon_us / 1_000)
@@ -53,21 +53,23 @@ def taken_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
 
 
 @given(st.integers(0, 2**50), st.integers(0, 2**50), st.lists(st.integers(0, 10**9), max_size=20))
-def test_r13_time_starts_after_the_log_and_follows_the_boot_clock(last_us: int, wall_us: int, steps: list[int]) -> None:
+def test_r13_log_time_starts_after_the_last_batch_and_follows_the_boot_clock(
+    last_us: int, wall_us: int, steps: list[int]
+) -> None:
     clock = LogClock.start(last_us, ClockReading(1_000, wall_us))
     boot_us = 1_000
     assert clock.ts_us(ClockReading(boot_us, wall_us)) == max(last_us + 1, wall_us)
     for step in steps:
-        before = clock.ts_us(ClockReading(boot_us, 0))
+        before_us = clock.ts_us(ClockReading(boot_us, 0))
         boot_us += step
-        assert clock.ts_us(ClockReading(boot_us, 2**60)) - before == step
+        assert clock.ts_us(ClockReading(boot_us, 2**60)) - before_us == step
 
 
 @pytest.mark.parametrize(
     ("jump_us", "seen_us"),
     [(0, 0), (CLOCK_JUMP_US, 0), (CLOCK_JUMP_US + 1, CLOCK_JUMP_US + 1), (-3_600_000_000, -3_600_000_000)],
 )
-def test_r13_a_jump_is_seen_once(jump_us: int, seen_us: int) -> None:
+def test_r13_clock_jump_is_reported_once(jump_us: int, seen_us: int) -> None:
     clock = LogClock.start(0, ClockReading(5, 1_000_000))
     jumped = ClockReading(10, 1_000_005 + jump_us)
     assert [clock.jump_us(jumped), clock.jump_us(jumped)] == [seen_us, 0]
@@ -78,16 +80,16 @@ def test_r13_a_jump_of_the_wall_clock_only_logs_an_anomaly(jump_us: int) -> None
     driver = Driver(machines=[Deadlines()])
     driver.become_primary()
     driver.tick(1)
-    driver.ask("before", Credit("x", 1))
+    driver.submit("before", Credit("x", 1))
     driver.fsync()
     driver.wall_jump_us = jump_us
     driver.tick(100)
     driver.clear()
-    driver.ask("after", Credit("y", 1))
+    driver.submit("after", Credit("y", 1))
     driver.fsync()
     assert kernel_events(driver) == [ClockAnomaly(jump_us)]
-    first, second = [batch.ts_us for batch in driver.log.batches()][-2:]
-    assert second - first == 100_000
+    first_us, second_us = [batch.ts_us for batch in driver.log.batches()][-2:]
+    assert second_us - first_us == 100_000
     [machine] = driver.replica.node.fold.machines.values()
     assert isinstance(machine, Deadlines)
     assert machine.extended_us == []
@@ -95,11 +97,11 @@ def test_r13_a_jump_of_the_wall_clock_only_logs_an_anomaly(jump_us: int) -> None
 
 def primary_after_a_fast_clock(skew_us: int, machine: Any = None) -> Driver:
     """Return a primary with a correct clock, whose predecessor's clock was `skew_us` ahead."""
-    old = Driver(machines=[machine or Ledger()])
-    old.wall_jump_us = skew_us
-    old.become_primary()
-    driver = Driver(A, old.log, now_us=old.now_us + 10, machines=[machine or Ledger()])
-    driver.hear_the_same()
+    old_primary = Driver(machines=[machine or Ledger()])
+    old_primary.wall_jump_us = skew_us
+    old_primary.become_primary()
+    driver = Driver(A, old_primary.log, now_us=old_primary.now_us + 10, machines=[machine or Ledger()])
+    driver.repeat_register()
     driver.tick()
     driver.grant_swap()
     driver.fsync()
@@ -107,7 +109,7 @@ def primary_after_a_fast_clock(skew_us: int, machine: Any = None) -> Driver:
 
 
 def error_of_next_event_us(driver: Driver) -> int:
-    driver.ask("w", Credit(str(driver.now_us), 1))
+    driver.submit("w", Credit(str(driver.now_us), 1))
     driver.fsync()
     return driver.log.head().ts_us - driver.now.wall_us
 
@@ -119,7 +121,7 @@ def test_r13_log_time_that_is_ahead_converges_without_running_backwards(every_ms
     for _ in range(40_000 // every_ms):
         errors_us.append(error_of_next_event_us(driver))
         assert driver.replica.clock_skew_us(driver.now) == pytest.approx(errors_us[-1], abs=10)
-        driver.live(every_ms)
+        driver.run_for(every_ms)
     assert errors_us[0] > 19_900_000 and 0 <= errors_us[-1] <= 100_000
     for times in [batch.ts_us for batch in driver.log.batches()], [beacon.ts_us for beacon in driver.beacons()]:
         assert times == sorted(times)
@@ -130,12 +132,12 @@ def test_r13_a_hold_keeps_its_length_while_log_time_is_corrected(skew_us: int, w
     rooms = RoomsMachine(default_catalog(), hold_ms=5_000)
     driver = primary_after_a_fast_clock(0, rooms)
     driver.wall_jump_us = -skew_us
-    driver.live(wait_ms)
+    driver.run_for(wait_ms)
     driver.replica.submit("w", rooms.name, Reserve("t", 1, "Science", 1, "Physics", "2026-1", 1, 0), driver.now)
     for ms, has_expired in (4_990, False), (20, True):
-        driver.live(ms)
+        driver.run_for(ms)
         assert any(entry.type == "Expired" for batch in driver.log.batches() for entry in batch.entries) == has_expired
-    driver.live(1_000)
+    driver.run_for(1_000)
     assert abs(driver.replica.clock_skew_us(driver.now) or 0) < abs(skew_us) - 2_000_000
 
 
@@ -145,26 +147,26 @@ def test_r13_log_time_that_is_behind_catches_up_by_a_minute_each_minute() -> Non
     errors_s = []
     for _ in range(3):
         errors_s.append(round(error_of_next_event_us(driver) / 1e6))
-        driver.live(61_000)
+        driver.run_for(61_000)
     assert errors_s == [-90, -30, 0]
 
 
-def test_r13_a_backup_measures_the_skew_only_while_it_hears_the_primary() -> None:
+def test_r13_backup_measures_clock_skew_only_while_it_receives_beacons() -> None:
     driver = Driver(B)
     driver.follow()
     assert driver.replica.clock_skew_us(driver.now) is None
-    driver.give(Beacon(register(3, A, A, B), 0, bytes(32), 0, driver.now.wall_us + 7_000_000, 1))
+    driver.deliver(Beacon(register(3, A, A, B), 0, bytes(32), 0, driver.now.wall_us + 7_000_000, 1))
     driver.tick(100)
     assert driver.replica.clock_skew_us(driver.now) == 7_000_000
     driver.tick(1_000)
     assert driver.replica.clock_skew_us(driver.now) is None
 
 
-def test_r13_time_rises_strictly_even_when_the_clock_stands() -> None:
+def test_r13_log_time_increases_strictly_when_the_clock_does_not_advance() -> None:
     driver = Driver()
     driver.become_primary()
     for number in range(5):
-        driver.ask(number, Credit(str(number), 1))
+        driver.submit(number, Credit(str(number), 1))
         driver.fsync()
     times = [batch.ts_us for batch in driver.log.batches()]
     assert times == sorted(set(times))
@@ -172,76 +174,78 @@ def test_r13_time_rises_strictly_even_when_the_clock_stands() -> None:
 
 def test_r13_a_new_primary_moves_deadlines_by_the_outage_before_anything_expires() -> None:
     driver = Driver(B, machines=[Deadlines()])
-    old = Driver(A)
-    old.become_primary()
-    old.join()
-    driver.follow(old.epoch)
-    for batch in old.log.batches():
+    old_primary = Driver(A)
+    old_primary.become_primary()
+    old_primary.join()
+    driver.follow(old_primary.epoch)
+    for batch in old_primary.log.batches():
         driver.replica.node.chain.append(batch)
         driver.replica.node.persist(driver.now_us, (batch,))
-    driver.take(driver.replica.flush(driver.now))
+    driver.collect(driver.replica.flush(driver.now))
     driver.fsync()
     last_us = driver.replica.node.chain.head.ts_us
     driver.replica.node.last_ts_us = last_us
-    away_us = 7_000_000
-    opened_us, (started, extended) = taken_over(driver, away_us)
-    assert isinstance(started, EpochStarted)
-    assert extended == OutageExtended(opened_us - last_us)
-    assert extended.by_us >= away_us
+    outage_us = 7_000_000
+    opened_us, (epoch_started, extension) = take_over(driver, outage_us)
+    assert isinstance(epoch_started, EpochStarted)
+    assert extension == OutageExtended(opened_us - last_us)
+    assert extension.by_us >= outage_us
     [machine] = driver.replica.node.fold.machines.values()
     assert isinstance(machine, Deadlines)
-    assert machine.extended_us[-1] == extended.by_us
+    assert machine.extended_us[-1] == extension.by_us
 
 
-@pytest.mark.parametrize("said_more", [False, True], ids=["head", "beacon"])
-def test_r13_an_outage_counts_from_the_last_primarys_time_not_from_a_deposed_ones(said_more: bool) -> None:
-    """Which ran on alone: what its successor promised meanwhile ended later than by that clock."""
+@pytest.mark.parametrize("has_later_beacon", [False, True], ids=["head", "beacon"])
+def test_r13_outage_is_measured_from_the_last_primary_not_a_deposed_one(has_later_beacon: bool) -> None:
+    """The deposed primary's clock ran on. Measuring from it would shorten the holds that its successor granted."""
     driver = Driver(machines=[Deadlines()])
     driver.become_primary()
     driver.join()
-    common = driver.replica.node.chain.head
+    common_head = driver.replica.node.chain.head
     driver.tick(3_000)
-    driver.ask("nobody else has it", Credit("x", 1))
+    driver.submit("nobody else has it", Credit("x", 1))
     driver.fsync()
 
-    successor = register(driver.epoch + 1, B, B, author="b's life")
-    driver.give(Registered(successor, 0))
-    theirs = BatchBuilder(successor.epoch, common.seq + 1, common.hash, common.ts_us + 1)
-    theirs.add(APPLICATION, record(EpochStarted("b", ("b",), "failover", 0, 0)))
-    batch = theirs.seal()
-    commit_seq, epoch = batch.last_seq, successor.epoch
-    driver.give(Batches(CLUSTER, epoch, commit_seq, common.seq, common.hash, batch.last_seq, (batch.data,)))
-    grown = register(successor.epoch + 1, B, A, B, author="b's life")
+    successor_register = register(driver.epoch + 1, B, B, author="b's life")
+    driver.deliver(Registered(successor_register, 0))
+    builder = BatchBuilder(successor_register.epoch, common_head.seq + 1, common_head.hash, common_head.ts_us + 1)
+    builder.add(APPLICATION, record(EpochStarted("b", ("b",), "failover", 0, 0)))
+    batch = builder.seal()
+    commit_seq, epoch = batch.last_seq, successor_register.epoch
+    driver.deliver(
+        Batches(CLUSTER, epoch, commit_seq, common_head.seq, common_head.hash, batch.last_seq, (batch.data,))
+    )
+    grown_register = register(successor_register.epoch + 1, B, A, B, author="b's life")
     last_us = batch.ts_us
-    if said_more:
+    if has_later_beacon:
         last_us += 1_000_000
-        driver.give(Beacon(successor, batch.last_seq, batch.hash, batch.last_seq, last_us, 1))
-    driver.give(Registered(grown, 0))
+        driver.deliver(Beacon(successor_register, batch.last_seq, batch.hash, batch.last_seq, last_us, 1))
+    driver.deliver(Registered(grown_register, 0))
     driver.fsync()
 
-    opened_us, (_, extended) = taken_over(driver, 2_000_000)
-    assert extended == OutageExtended(opened_us - last_us)
+    opened_us, (_, extension) = take_over(driver, 2_000_000)
+    assert extension == OutageExtended(opened_us - last_us)
 
 
-def test_r13_a_short_outage_counts_as_a_retrys_time() -> None:
+def test_r13_short_outage_extends_deadlines_by_the_retry_interval() -> None:
     driver = Driver()
     driver.become_primary()
-    again = Driver(A, driver.log, now_us=driver.now_us + 10)
-    again.hear_the_same()
-    again.tick()
-    again.grant_swap()
-    again.fsync()
-    assert kernel_events(again)[1] == OutageExtended(TIMING.retry_us)
+    restarted = Driver(A, driver.log, now_us=driver.now_us + 10)
+    restarted.repeat_register()
+    restarted.tick()
+    restarted.grant_swap()
+    restarted.fsync()
+    assert kernel_events(restarted)[1] == OutageExtended(TIMING.retry_us)
 
 
-def test_r13_a_stall_of_commits_moves_deadlines_too() -> None:
+def test_r13_commit_stall_extends_deadlines() -> None:
     driver = Driver()
     driver.become_primary()
-    driver.ask("w", Credit("x", 1))
+    driver.submit("w", Credit("x", 1))
     driver.now_us += TIMING.stall_us + 1
     driver.fsync()
     driver.clear()
-    driver.ask("next", Credit("y", 1))
+    driver.submit("next", Credit("y", 1))
     driver.fsync()
     assert kernel_events(driver) == [OutageExtended(TIMING.stall_us + 1)]
 
@@ -258,15 +262,15 @@ def test_r13_a_stall_of_commits_moves_deadlines_too() -> None:
         ({"beacon_us": 0}, "the beacon interval must be more than 0 ms"),
     ],
 )
-def test_intervals_that_contradict_each_other_are_refused(changes: dict[str, int], sentence: str) -> None:
+def test_inconsistent_timing_intervals_are_rejected(changes: dict[str, int], sentence: str) -> None:
     with pytest.raises(ValueError, match=sentence):
         Timing(**changes)
 
 
-def test_the_witness_hears_several_heartbeats_within_grace() -> None:
+def test_heartbeat_interval_allows_several_heartbeats_within_grace() -> None:
     assert Timing().heartbeat_us == 2 * Timing().beacon_us
     assert Timing(beacon_us=100_000).heartbeat_us == 100_000
 
 
-def test_shrink_may_be_as_long_as_grace() -> None:
+def test_shrink_timeout_may_equal_the_grace_period() -> None:
     assert Timing(shrink_us=500_000).shrink_us == SLOW.grace_us - 1_000_000

@@ -1,4 +1,4 @@
-"""The log's own story: each history here breaks one rule, and that one is named."""
+"""The history checker: each invalid history breaks one rule, which the checker must name."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from es.replication.events import ACTOR, APPLICATION, EpochStarted
 from es.replication.log_invariants import check_history
 
 
-def started(primary: str = "a", in_sync: tuple[str, ...] = ("a", "b")) -> LogEntry:
+def epoch_started(primary: str = "a", in_sync: tuple[str, ...] = ("a", "b")) -> LogEntry:
     return LogEntry(0, APPLICATION, "EpochStarted", 1, ACTOR, "", tuple(EpochStarted(primary, in_sync, "start", 0, 0)))
 
 
@@ -18,34 +18,44 @@ CREDIT = LogEntry(0, "ledger", "Credited", 1, "client", "x", (5,))
 
 def chain(*batches: tuple[int, tuple[LogEntry, ...]]) -> list[Batch]:
     """Batches of (epoch, entries), each linked to the one before."""
-    made: list[Batch] = []
+    chained_batches: list[Batch] = []
     for epoch, entries in batches:
-        first_seq, previous = (made[-1].last_seq + 1, made[-1].hash) if made else (1, GENESIS_HASH)
-        numbered = [entry._replace(offset=place) for place, entry in enumerate(entries)]
-        made.append(encode_batch(epoch, first_seq, previous, len(made) + 1, numbered))
-    return made
+        first_seq, previous = (
+            (chained_batches[-1].last_seq + 1, chained_batches[-1].hash) if chained_batches else (1, GENESIS_HASH)
+        )
+        numbered_entries = [entry._replace(offset=offset) for offset, entry in enumerate(entries)]
+        chained_batches.append(encode_batch(epoch, first_seq, previous, len(chained_batches) + 1, numbered_entries))
+    return chained_batches
 
 
-def test_a_sound_history_breaks_nothing() -> None:
-    assert list(check_history(chain((1, (started(), CREDIT)), (1, (CREDIT,)), (3, (started("b", ("b",)),))))) == []
+def test_valid_history_has_no_violations() -> None:
+    assert (
+        list(check_history(chain((1, (epoch_started(), CREDIT)), (1, (CREDIT,)), (3, (epoch_started("b", ("b",)),)))))
+        == []
+    )
 
 
 @pytest.mark.parametrize(
     ("batches", "rule", "seq", "sentence"),
     [
-        (((1, (started(),)), (2, (CREDIT,))), "epoch", 2, "epoch 2 does not begin with an EpochStarted event"),
-        (((1, (started(),)), (1, (CREDIT, started("b")))), "epoch", 3, "epoch 1 has a second EpochStarted event"),
-        (((1, (started(),)), (1, (started("b"),))), "epoch", 2, "epoch 1 has a second EpochStarted event"),
-        (((1, (started("a", ("b",)),)),), "epoch", 1, "the primary of epoch 1, a, is not in sync"),
-        (((2, (started(),)), (1, (started(),))), "chain", 2, "the epoch decreases from 2 to 1 at seq 2"),
+        (((1, (epoch_started(),)), (2, (CREDIT,))), "epoch", 2, "epoch 2 does not begin with an EpochStarted event"),
+        (
+            ((1, (epoch_started(),)), (1, (CREDIT, epoch_started("b")))),
+            "epoch",
+            3,
+            "epoch 1 has a second EpochStarted event",
+        ),
+        (((1, (epoch_started(),)), (1, (epoch_started("b"),))), "epoch", 2, "epoch 1 has a second EpochStarted event"),
+        (((1, (epoch_started("a", ("b",)),)),), "epoch", 1, "the primary of epoch 1, a, is not in sync"),
+        (((2, (epoch_started(),)), (1, (epoch_started(),))), "chain", 2, "the epoch decreases from 2 to 1 at seq 2"),
     ],
 )
-def test_what_breaks_a_rule_is_named(
+def test_violation_is_reported_with_its_rule_and_seq(
     batches: tuple[tuple[int, tuple[LogEntry, ...]], ...], rule: str, seq: int, sentence: str
 ) -> None:
     assert [*check_history(chain(*batches))] == [(seq, rule, sentence)]
 
 
 def test_a_batch_that_is_missing_breaks_the_chain() -> None:
-    first, _, third = chain((1, (started(),)), (1, (CREDIT,)), (1, (CREDIT,)))
-    assert [broken.rule for broken in check_history([first, third])] == ["chain"]
+    first, _, third = chain((1, (epoch_started(),)), (1, (CREDIT,)), (1, (CREDIT,)))
+    assert [violation.rule for violation in check_history([first, third])] == ["chain"]

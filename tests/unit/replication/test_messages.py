@@ -1,4 +1,4 @@
-"""Messages between servers and witness: what is packed is read back, and no bytes can surprise a reader."""
+"""Replication messages round-trip, and malformed bytes raise only RemoteProtocolError."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ NAMES = st.text(min_size=1, max_size=NAME_CHARS_MAX)
 NUMBERS = st.integers(0, NUMBER_END - 1)
 HASHES = st.binary(min_size=32, max_size=32)
 MEMBERS = st.builds(Member, NAMES, NAMES)
-SETS = st.lists(MEMBERS, max_size=MEMBERS_MAX).map(lambda some: members(*some))
+SETS = st.lists(MEMBERS, max_size=MEMBERS_MAX).map(lambda member_list: members(*member_list))
 REGISTERS = st.builds(Register, NAMES, NUMBERS, MEMBERS, SETS, NUMBERS, st.text(max_size=LIFE_CHARS_MAX))
 MESSAGES: st.SearchStrategy[Message] = st.one_of(
     st.builds(Frame, NAMES, NUMBERS, NUMBERS, st.binary(max_size=200)),
@@ -101,41 +101,41 @@ REGISTER = Register("c", 3, A, (A,), 1, "life")
 
 
 @given(MESSAGES)
-def test_what_is_packed_is_read_back(message: Message) -> None:
+def test_message_round_trips(message: Message) -> None:
     assert unpack(pack(message)) == message
 
 
 @given(REGISTERS)
-def test_a_stored_register_is_read_back(register: Register) -> None:
+def test_stored_register_round_trips(register: Register) -> None:
     assert unpack_register(register.pack()) == register
 
 
 @given(st.binary(max_size=300))
-def test_random_bytes_are_refused_by_name(data: bytes) -> None:
+def test_random_bytes_raise_a_protocol_error(data: bytes) -> None:
     for read in (unpack, unpack_register):
         with pytest.raises(RemoteProtocolError):
             read(data)
 
 
 @given(MESSAGES, st.data())
-def test_changed_bytes_are_read_as_a_message_or_refused_by_name(message: Message, data: st.DataObject) -> None:
+def test_mutated_message_decodes_or_raises_a_protocol_error(message: Message, data: st.DataObject) -> None:
     packed = bytearray(pack(message))
     for _ in range(data.draw(st.integers(1, 3))):
         packed[data.draw(st.integers(0, len(packed) - 1))] = data.draw(st.integers(0, 255))
     try:
-        read = unpack(bytes(packed))
+        decoded = unpack(bytes(packed))
     except RemoteProtocolError:
         return
-    assert unpack(pack(read)) == read
+    assert unpack(pack(decoded)) == decoded
 
 
 @given(st.sampled_from(sorted(messages._SCHEMA)), st.lists(JUNK, max_size=8))
-def test_well_formed_junk_is_refused_or_is_a_message(kind: str, fields: list[object]) -> None:
+def test_random_fields_decode_or_raise_a_protocol_error(kind: str, fields: list[object]) -> None:
     try:
-        read = unpack(msgpack.packb([kind, *fields]))
+        decoded = unpack(msgpack.packb([kind, *fields]))
     except RemoteProtocolError:
         return
-    assert unpack(pack(read)) == read
+    assert unpack(pack(decoded)) == decoded
 
 
 @pytest.mark.parametrize(
@@ -171,31 +171,31 @@ def test_a_field_outside_its_limits_is_refused(message: Message) -> None:
         ["batches", "c", 1, 1, 1, HASH, 1, ""], {}, "ack", 7,
     ],
 )  # fmt: skip
-def test_another_shape_is_refused(fields: list[object]) -> None:
+def test_message_with_the_wrong_structure_is_rejected(fields: list[object]) -> None:
     with pytest.raises(RemoteProtocolError):
         unpack(msgpack.packb(fields))
 
 
 @pytest.mark.parametrize("depth", [900, 1_000, 1_020, 1_100, 100_000])
 @pytest.mark.parametrize("read", [unpack, unpack_register, decode_batch, decode_checkpoint])
-def test_what_is_too_deep_to_be_printed_is_refused(read: Callable[[bytes], object], depth: int) -> None:
-    nest = b"\x91" * depth + b"\xc0"
-    for data in (nest, b"\x92" + nest + b"\x01", b"\x96" + nest + b"\x01" * 4 + b"\x90"):
+def test_deeply_nested_input_is_rejected(read: Callable[[bytes], object], depth: int) -> None:
+    nested = b"\x91" * depth + b"\xc0"
+    for data in (nested, b"\x92" + nested + b"\x01", b"\x96" + nested + b"\x01" * 4 + b"\x90"):
         with pytest.raises(RemoteProtocolError):
             read(data)
 
 
-def test_a_node_of_the_longest_name_can_ask_for_any_register_at_any_time() -> None:
+def test_swap_with_the_longest_names_and_largest_times_round_trips() -> None:
     latest = NUMBER_END - 1
     log = MemoryLog(NodeIdentity("c", "n" * NAME_CHARS_MAX, "i" * NAME_CHARS_MAX))
     node = DataNode(log, [], Timing(), ClockReading(latest, latest))
     node.witness_said_us = NUMBER_END - 1
     node.swap(node.me, (node.me,))
-    [tell] = node.out
-    assert isinstance(tell, SendMessage)
-    assert unpack(pack(tell.message)) == tell.message
+    [send] = node.out
+    assert isinstance(send, SendMessage)
+    assert unpack(pack(send.message)) == send.message
 
 
 def test_members_are_a_sorted_set() -> None:
-    one, two = Member("a", "a1"), Member("b", "b1")
-    assert members(two, one, two) == (one, two)
+    first_member, second_member = Member("a", "a1"), Member("b", "b1")
+    assert members(second_member, first_member, second_member) == (first_member, second_member)

@@ -1,4 +1,4 @@
-"""The table of roles: whole, and kept to also where no sound cluster leads."""
+"""The role transition table is complete, and is followed even for inputs that a healthy cluster never produces."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, registe
 
 
 class ForgetfulLedger(Ledger):
-    """A ledger that does not know the event it caused, once `forgets` is set: a program older than its log."""
+    """A ledger that rejects every event as unknown once `forgets` is set, like a version older than its log."""
 
     forgets = False
 
@@ -35,7 +35,7 @@ class ForgetfulLedger(Ledger):
 
 
 def following() -> Driver:
-    """Twelve batches behind with its replay, one batch a turn (see `slow_replay`)."""
+    """Return a backup with twelve batches to replay, one per tick (see `slow_replay`)."""
     driver = Driver(B, machines=[ForgetfulLedger()])
     driver.follow()
     prev_hash = bytes(32)
@@ -44,9 +44,9 @@ def following() -> Driver:
         builder.add("ledger", ("Credited", 1, "client", str(seq), (1,)))
         batch = builder.seal()
         prev_hash = batch.hash
-        driver.give(Frame(CLUSTER, 3, 0, batch.data))
+        driver.deliver(Frame(CLUSTER, 3, 0, batch.data))
     driver.fsync()
-    driver.give(Beacon(register(3, A, A, B), 12, prev_hash, 12, 12, driver.now_us))
+    driver.deliver(Beacon(register(3, A, A, B), 12, prev_hash, 12, 12, driver.now_us))
     driver.clear()
     return driver
 
@@ -54,7 +54,7 @@ def following() -> Driver:
 def promising() -> Driver:
     driver = following()
     driver.tick(TIMING.grace_us / 1_000)
-    driver.give(Granted(CLUSTER, 3, B))
+    driver.deliver(Granted(CLUSTER, 3, B))
     return driver
 
 
@@ -92,7 +92,7 @@ def slow_replay(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.replication.data_node.REPLAY_EVENTS_PER_TURN", 1)
 
 
-def test_the_table_names_every_role_and_leads_out_of_all_but_one() -> None:
+def test_transition_table_covers_every_role_and_only_halted_is_final() -> None:
     assert {role for role, _ in TRANSITIONS} == set(Role) - {Role.HALTED}
     assert set(TRANSITIONS.values()) == set(Role)
     assert all(before is not after for (before, _), after in TRANSITIONS.items())
@@ -104,18 +104,18 @@ def test_each_role_is_reached(role: Role) -> None:
 
 
 @pytest.mark.parametrize("role", BY_ROLE)
-def test_another_epoch_makes_a_follower(role: Role) -> None:
+def test_newer_epoch_with_another_primary_makes_any_role_a_follower(role: Role) -> None:
     driver = BY_ROLE[role]()
-    driver.give(Registered(register(9, A, A, B), 0))
+    driver.deliver(Registered(register(9, A, A, B), 0))
     assert driver.replica.role is Role.FOLLOWING
     assert driver.replica.leading is None
     assert driver.epoch == 9
 
 
 @pytest.mark.parametrize("role", BY_ROLE)
-def test_an_older_epoch_changes_nothing(role: Role) -> None:
+def test_older_epoch_does_not_change_the_role(role: Role) -> None:
     driver = BY_ROLE[role]()
-    driver.give(Registered(register(2, A, A, B), 0))
+    driver.deliver(Registered(register(2, A, A, B), 0))
     assert driver.replica.role is role
 
 
@@ -130,7 +130,7 @@ def halts(driver: Driver) -> list[str]:
 
 
 @pytest.mark.parametrize("role", BY_ROLE)
-def test_a_node_that_does_not_know_an_event_halts_whatever_it_is(role: Role) -> None:
+def test_unknown_event_halts_the_node_in_every_role(role: Role) -> None:
     driver = BY_ROLE[role]()
     forget(driver)
     driver.tick(1)
@@ -138,7 +138,7 @@ def test_a_node_that_does_not_know_an_event_halts_whatever_it_is(role: Role) -> 
     assert halts(driver) == ["UNKNOWN_EVENT"]
 
 
-def test_it_halts_also_when_a_finished_write_lets_it_go_on_folding() -> None:
+def test_unknown_event_applied_after_a_completed_write_halts_the_node() -> None:
     driver = promising()
     forget(driver)
     driver.fsync()

@@ -1,4 +1,4 @@
-"""A node that neither leads nor follows anybody says what it waits for."""
+"""A node without a primary reports what it is waiting for."""
 
 from __future__ import annotations
 
@@ -18,41 +18,41 @@ LATER = ClockReading(10_000_000, 10_000_000)
 
 
 def replica(register: Register | None) -> Replica:
-    made = Replica(MemoryLog(NodeIdentity("c", "b", "b1")), [Ledger()], Timing(), ClockReading(0, 0))
+    node = Replica(MemoryLog(NodeIdentity("c", "b", "b1")), [Ledger()], Timing(), ClockReading(0, 0))
     if register is not None:
-        made.step(Registered(register, 0), WITNESS, ClockReading(0, 0))
-    return made
+        node.step(Registered(register, 0), WITNESS, ClockReading(0, 0))
+    return node
 
 
 @pytest.mark.parametrize(
-    ("in_sync", "said"),
+    ("in_sync", "expected_text"),
     [
         (members(A), "that is a: bring it back"),
         (members(A, Member("b", "b0")), "made anew"),
         (members(A, B), "the witness has not agreed"),
     ],
 )
-def test_it_says_why_nobody_leads(in_sync: tuple[Member, ...], said: str) -> None:
-    waiting = replica(Register("c", 5, A, in_sync, 1)).waits_for(LATER)
-    assert waiting is not None
-    assert said in waiting
+def test_node_reports_why_there_is_no_primary(in_sync: tuple[Member, ...], expected_text: str) -> None:
+    reason = replica(Register("c", 5, A, in_sync, 1)).waits_for(LATER)
+    assert reason is not None
+    assert expected_text in reason
 
 
-def test_without_a_register_it_waits_for_the_witness() -> None:
+def test_node_without_a_register_waits_for_the_witness() -> None:
     assert replica(None).waits_for(LATER) == "the witness has not answered yet"
 
 
 @pytest.mark.parametrize("register", [None, Register("c", 5, A, members(A, B), 1)], ids=["unknown", "known"])
-def test_while_the_witness_is_silent_that_is_why_nobody_leads(register: Register | None) -> None:
-    waiting = replica(register)
+def test_silent_witness_is_reported_as_the_reason_for_no_primary(register: Register | None) -> None:
+    node = replica(register)
     silent_us = 0
     while silent_us <= Timing().grace_us:
         silent_us += Timing().beacon_us
-        waiting.tick(ClockReading(silent_us, silent_us))
-    assert waiting.waits_for(LATER) == "the witness does not answer, and no server may lead until it is back"
+        node.tick(ClockReading(silent_us, silent_us))
+    assert node.waits_for(LATER) == "the witness does not answer, and no server may lead until it is back"
 
 
-def test_who_hears_a_primary_waits_for_nothing() -> None:
+def test_backup_reports_no_reason_while_it_receives_beacons() -> None:
     register = Register("c", 5, A, members(A, B), 1)
     backup = replica(register)
     backup.step(Beacon(register, 0, bytes(32), 0, 1, 1), "a", LATER)

@@ -48,7 +48,7 @@ class Primary:
         self.driver = Driver(machines=[machine])
         self.digests = DigestManager(self.driver.replica.node, ["a", "b"])
         self.driver.become_primary()
-        self.driver.ask("ana", Credit("r1", 5))
+        self.driver.submit("ana", Credit("r1", 5))
         self.driver.fsync()
 
     def reach_point(self, after_us: int = SMALL_LOG_INTERVAL_US, fault: Callable[[], object] | None = None) -> None:
@@ -80,7 +80,7 @@ def primary() -> Iterator[Primary]:
 def test_the_digest_is_of_the_state_at_the_point_and_is_sent_again(primary: Primary) -> None:
     head = primary.driver.replica.node.chain.head
     primary.reach_point()
-    primary.driver.ask("ana", Credit("r2", 7))
+    primary.driver.submit("ana", Credit("r2", 7))
     body = msgpack.packb([[5, [["r1", [head.seq, 5]]]]])
     expected = StateDigest(CLUSTER, "a", head.seq, head.hash, "ledger 1", sha256(body).digest())
     assert primary.await_child() == [expected]
@@ -90,9 +90,9 @@ def test_the_digest_is_of_the_state_at_the_point_and_is_sent_again(primary: Prim
 
 
 def test_an_unchanged_state_is_not_hashed_again(primary: Primary) -> None:
-    primary.driver.live(SMALL_LOG_INTERVAL_US / 1_000)
+    primary.driver.run_for(SMALL_LOG_INTERVAL_US / 1_000)
     primary.await_child()
-    primary.driver.live(SMALL_LOG_INTERVAL_US / 1_000)
+    primary.driver.run_for(SMALL_LOG_INTERVAL_US / 1_000)
     assert primary.digests._job is None
 
 
@@ -101,11 +101,11 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
     driver, node = primary.driver, primary.driver.replica.node
     driver.join()
     committed = node.chain.head
-    driver.ask("ana", Credit("r2", 7))
+    driver.submit("ana", Credit("r2", 7))
     driver.fsync()
     speculative = node.chain.head
     driver.now_us += SMALL_LOG_INTERVAL_US
-    driver.ask("ana", Credit("r3", 1))
+    driver.submit("ana", Credit("r3", 1))
     driver.fsync()
     assert primary.await_child() == []
     if commits:
@@ -114,9 +114,9 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
         epoch = driver.epoch + 1
         entry = LogEntry(0, Ledger.name, "Credited", 1, "client", "other", (1,))
         other = encode_batch(epoch, speculative.seq, committed.hash, committed.ts_us + 1, [entry])
-        driver.give(Registered(register(epoch, B, B), 0))
+        driver.deliver(Registered(register(epoch, B, B), 0))
         seq = other.last_seq
-        driver.give(Batches(CLUSTER, epoch, seq, committed.seq, committed.hash, seq, (other.data,)))
+        driver.deliver(Batches(CLUSTER, epoch, seq, committed.seq, committed.hash, seq, (other.data,)))
     assert node.commit_seq >= speculative.seq
     assert [digest.hash for digest in primary.turn()] == ([speculative.hash] if commits else [])
 
