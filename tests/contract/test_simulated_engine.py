@@ -15,11 +15,11 @@ class Simulated(Engine):
         self.connections: defaultdict[str, Connection] = defaultdict(Connection)
 
     def tell(self, server: str, message: Frame | Fetch) -> None:
-        self.connections[server].asked.append(message)
+        self.connections[server].pending.append(message)
 
     def hear(self, server: str) -> Message:
         connection = self.connections[server]
-        answer = self.engine.ask(connection.asked[0])
+        answer = self.engine.ask(connection.pending[0])
         connection.on_answer(answer)
         return answer
 

@@ -17,7 +17,7 @@ from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import RoomsMachine
 from tests.unit.replication.driver import CLUSTER, Driver
 from tests.unit.rooms.histories import HOLD_MS, LABELLED
-from tests.unit.rooms.term_histories import NEW_ID, aimed
+from tests.unit.rooms.term_histories import NEW_ID, retarget
 
 Key = tuple[str, int, str]
 """An allocation's term, faculty and transaction id."""
@@ -73,7 +73,7 @@ class LivePrimary:
                 self._submit(step._replace(transaction_id=f"t{number}"))
                 self._submit(Answer(f"t{number}", step.faculty_id, accept=True))
             else:
-                self._submit(aimed(self, step))
+                self._submit(retarget(self, step))
             if number % 3 == 2:
                 self._commit()
         self._commit()

@@ -19,7 +19,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
 from tests.replay.live_history import LivePrimary
 from tests.unit.rooms.histories import LABELLED
-from tests.unit.rooms.term_histories import CHANGES, FITTING, NEW_ID, STEPS
+from tests.unit.rooms.term_histories import CHANGES, NEW_ID, NEW_REQUESTS, STEPS
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
 
@@ -30,7 +30,7 @@ def correction(number, *changes):
 
 # Most corrections in STEPS are refused, so some that usually succeed are mixed in.
 MOVES = st.builds(correction, st.integers(0, 1_000), CHANGES)
-HISTORIES = st.tuples(st.lists(FITTING | MOVES, min_size=4, max_size=10), STEPS, st.lists(MOVES, max_size=4)).map(
+HISTORIES = st.tuples(st.lists(NEW_REQUESTS | MOVES, min_size=4, max_size=10), STEPS, st.lists(MOVES, max_size=4)).map(
     lambda parts: [step for part in parts for step in part]
 )
 MOVE_AND_MOVE_BACK = [

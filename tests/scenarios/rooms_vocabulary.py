@@ -1,5 +1,7 @@
-"""What a faculty says to the servers in a script: `reserve t1 2 1` (classrooms, labs), `accept t1`, `reject t1`,
-each with `by N` if it is not faculty 1."""
+"""A faculty's commands in a scenario script: `reserve t1 2 1` (classrooms, labs), `accept t1` and `reject t1`.
+
+Append `by N` for a faculty other than 1.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +30,8 @@ class RoomsVocabulary:
 
     def command(self, words: Sequence[str]) -> Reserve | Answer | None:
         match words:
-            case [*said, "by", faculty]:
-                return _command(said, int(faculty))
+            case [*command_words, "by", faculty]:
+                return _command(command_words, int(faculty))
         return _command(words, 1)
 
     def told(self, answer: Any) -> str:

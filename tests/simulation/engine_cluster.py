@@ -1,8 +1,8 @@
-"""Servers whose log a simulated engine holds, under faults. The servers are the product's. The engine is a list that
-takes a batch only after the one that it follows.
+"""Real servers under faults, with their log in a simulated engine: a list that accepts only the next batch.
 
-Questions and answers are lost, late and doubled, and repeated until one is answered. Servers crash, freeze, lose their
-disks or hear only readers; the engine stands still, its replicas lag."""
+Requests and replies are lost, delayed and duplicated, and requests are retried until answered. Servers crash, freeze,
+lose their disks or are reachable only by readers. The engine stalls, and its replicas lag.
+"""
 
 from __future__ import annotations
 
@@ -27,60 +27,62 @@ from es.testing.ledger_workload import LedgerLoad
 NAMES = ("a", "b", "c")
 START_US = 1_700_000_000_000_000
 WITHIN_US = 10_000_000
-AGAIN_US = 50_000, 400_000
+RETRY_US = 50_000, 400_000
 READ_BATCHES_MAX = 5
 
 
 def first_batch() -> Batch:
-    """What a new log begins with (ops.cluster.jetstream_setup)."""
+    """Return the first batch of a new log, as ops.cluster.jetstream_setup writes it."""
     batch = BatchBuilder(1, 1, GENESIS_HASH, START_US)
     batch.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a", ENGINE.node), "start", 0, 0)))
     return batch.seal()
 
 
 class SimulatedEngine:
-    """What all servers reach. See es.external_log.replica for what it is asked."""
+    """The external log that all servers share. See es.external_log.replica for its protocol."""
 
     def __init__(self) -> None:
         self.log: list[Batch] = []
 
     def ask(self, message: Frame | Fetch, lag: int = 0) -> Message:
-        """The answer. A replica that reads may lack the newest `lag` batches."""
+        """Answer an append or a fetch. A fetch may miss the newest `lag` batches."""
         if isinstance(message, Frame):
             return self._append(message)
-        known = [batch for batch in self.log if batch.last_seq <= message.after_seq]
-        at_seq, at_hash = (known[-1].last_seq, known[-1].hash) if known else (0, GENESIS_HASH)
-        rest = self.log[len(known) : max(len(known), len(self.log) - lag)]
-        found = rest[:READ_BATCHES_MAX]
-        last_seq = found[-1].last_seq if found else at_seq
-        head_seq = last_seq + len(rest) - len(found)
-        data = tuple(batch.data for batch in found)
+        earlier_batches = [batch for batch in self.log if batch.last_seq <= message.after_seq]
+        at_seq, at_hash = (
+            (earlier_batches[-1].last_seq, earlier_batches[-1].hash) if earlier_batches else (0, GENESIS_HASH)
+        )
+        later_batches = self.log[len(earlier_batches) : max(len(earlier_batches), len(self.log) - lag)]
+        fetched_batches = later_batches[:READ_BATCHES_MAX]
+        last_seq = fetched_batches[-1].last_seq if fetched_batches else at_seq
+        head_seq = last_seq + len(later_batches) - len(fetched_batches)
+        data = tuple(batch.data for batch in fetched_batches)
         return Batches(message.cluster_id, message.epoch, last_seq, at_seq, at_hash, head_seq, data)
 
     def _append(self, frame: Frame) -> Message:
         batch = decode_batch(frame.batch)
         if batch.prev_hash == (self.log[-1].hash if self.log else GENESIS_HASH):
             self.log.append(batch)
-        if any(one.hash == batch.hash for one in self.log):
+        if any(stored_batch.hash == batch.hash for stored_batch in self.log):
             return Ack(frame.cluster_id, frame.sender_epoch, ENGINE, batch.last_seq, batch.hash)
         return Outdated(frame.cluster_id, frame.sender_epoch)
 
 
 class Connection:
-    """What one life of a server has asked and not heard of yet, in order."""
+    """The unanswered requests of one run of a server, in order."""
 
     def __init__(self) -> None:
-        self.asked: deque[Frame | Fetch] = deque()
+        self.pending: deque[Frame | Fetch] = deque()
 
     def on_answer(self, answer: Message) -> None:
-        """The oldest one is answered. What builds on a refused batch is dropped."""
-        self.asked.popleft()
-        while isinstance(answer, Outdated) and self.asked and isinstance(self.asked[0], Frame):
-            self.asked.popleft()
+        """Remove the oldest request. If it was a refused batch, drop the batches that follow it too."""
+        self.pending.popleft()
+        while isinstance(answer, Outdated) and self.pending and isinstance(self.pending[0], Frame):
+            self.pending.popleft()
 
 
 class Load(LedgerLoad):
-    """Its clients try one server after the other."""
+    """A workload whose clients try the servers in turn."""
 
     def _repeat(self, client: Any, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
@@ -99,7 +101,7 @@ class EngineCluster(FaultyCluster):
         self._duties[SendAnswers] = self._answer
         self.engine.log.append(first_batch())
         self.checker.on_batch(self.engine.log[0], 0)
-        self.checker.on_read = lambda node, commit_seq: None  # `_answer` compares each question's own moment
+        self.checker.on_read = lambda node, commit_seq: None  # `_answer` checks each read instead
 
     def _boot(self, node: SimulatedNode) -> None:
         assert not node.disk.refusal()
@@ -132,20 +134,20 @@ class EngineCluster(FaultyCluster):
             super()._tell(node, tell)
 
     def _ask(self, node: SimulatedNode, message: Frame | Fetch) -> None:
-        asked = self.connections[node.name].asked
-        asked.append(message)
-        if len(asked) == 1:
-            self._ask_again(node, node.lives, message)
+        pending = self.connections[node.name].pending
+        pending.append(message)
+        if len(pending) == 1:
+            self._retry(node, node.lives, message)
 
-    def _ask_again(self, node: SimulatedNode, life: int, message: Frame | Fetch) -> None:
-        asked = self.connections[node.name].asked
-        if node.lives != life or not asked or asked[0] is not message:
+    def _retry(self, node: SimulatedNode, life: int, message: Frame | Fetch) -> None:
+        pending = self.connections[node.name].pending
+        if node.lives != life or not pending or pending[0] is not message:
             return
         if node.paused_until_us > self.now_us:
-            self._postpone(node, self._ask_again, node, life, message)
+            self._postpone(node, self._retry, node, life, message)
             return
         self.send(node.name, ENGINE.node, self._arrive, node, life, message)
-        self.after(self.between(*AGAIN_US), self._ask_again, node, life, message)
+        self.after(self.between(*RETRY_US), self._retry, node, life, message)
 
     def _arrive(self, _: str, node: SimulatedNode, life: int, message: Frame | Fetch) -> None:
         if self.now_us < self.engine_back_us:
@@ -158,17 +160,17 @@ class EngineCluster(FaultyCluster):
 
     def _answered(self, _: str, node: SimulatedNode, life: int, message: Frame | Fetch, answer: Message) -> None:
         connection = self.connections[node.name]
-        if node.lives != life or not connection.asked or connection.asked[0] is not message:
+        if node.lives != life or not connection.pending or connection.pending[0] is not message:
             return
         if node.paused_until_us > self.now_us:
             self._postpone(node, self._answered, _, node, life, message, answer)
             return
         connection.on_answer(answer)
-        if connection.asked:
-            self._ask_again(node, life, connection.asked[0])
+        if connection.pending:
+            self._retry(node, life, connection.pending[0])
         self._deliver(node.name, answer, ENGINE.node)
 
-    # -- the other duties
+    # -- other effects
 
     def _role_changed(self, node: SimulatedNode, change: RoleChanged) -> None:
         self.note(f"{node.name} {change.before.value} -> {change.after.value} in epoch {change.epoch}: {change.reason}")
@@ -181,7 +183,7 @@ class EngineCluster(FaultyCluster):
         raise InvariantViolation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
 
     def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
-        """A reader's question bears what was acknowledged to anybody by then, and where the server's state stands."""
+        """Tag each read with the highest acknowledged seq and the server's applied seq at that moment."""
         if waiter != READER:
             super()._submit(node, waiter, application, command)
             return
@@ -191,18 +193,18 @@ class EngineCluster(FaultyCluster):
 
     def _answer(self, node: SimulatedNode, effect: SendAnswers) -> None:
         assert node.replica is not None
-        reads = [one.waiter for one in effect.answers if one.waiter[0] == READER]
+        reads = [answer.waiter for answer in effect.answers if answer.waiter[0] == READER]
         for _, acknowledged_seq, read_seq in reads:
             self.counts["reads"] += 1
             if read_seq < acknowledged_seq:
                 raise InvariantViolation(
                     "I6", f"{node.name} read at {read_seq} after {acknowledged_seq} was acknowledged"
                 )
-        others = [one for one in effect.answers if one.waiter[0] != READER]
-        for _, _, seq in others:
+        client_answers = [answer for answer in effect.answers if answer.waiter[0] != READER]
+        for _, _, seq in client_answers:
             batch = effect.batch or (None if seq is None else node.replica.node.chain.batch_at(seq))
             self.checker.on_answer(seq, None if batch is None else batch.hash)
-        self.on_answers(node, SendAnswers(effect.batch, effect.copies, others, effect.sealed_us))
+        self.on_answers(node, SendAnswers(effect.batch, effect.copies, client_answers, effect.sealed_us))
 
     def _end(self, node: SimulatedNode, kept: int) -> None:
         node.disk.lose_power(kept)
@@ -216,76 +218,76 @@ class EngineCluster(FaultyCluster):
     def settled(self) -> bool:
         end_seq = self.engine.log[-1].last_seq
         return self.in_sync() and all(
-            not one.writing and one.chain.head.seq == one.commit_seq == one.fold.seq == end_seq
-            for one in (node.replica.node for node in self.nodes.values() if node.replica is not None)
+            not data_node.writing and data_node.chain.head.seq == data_node.commit_seq == data_node.fold.seq == end_seq
+            for data_node in (node.replica.node for node in self.nodes.values() if node.replica is not None)
         )
 
-    def is_level(self) -> bool:
-        """Whether one server leads, which has committed all that the engine has, and no other one asks anything."""
+    def is_caught_up(self) -> bool:
+        """Return whether the only primary has committed the engine's whole log, and no backup has a pending request."""
         replicas = [node.replica for node in self.nodes.values() if node.replica is not None]
-        led = [one.node.commit_seq for one in replicas if one.leading is not None]
-        is_asked = any(self.connections[name].asked for name in NAMES if name not in self.active())
-        return self.in_sync() and not is_asked and led == [self.engine.log[-1].last_seq]
+        primary_commit_seqs = [replica.node.commit_seq for replica in replicas if replica.leading is not None]
+        has_pending = any(self.connections[name].pending for name in NAMES if name not in self.active())
+        return self.in_sync() and not has_pending and primary_commit_seqs == [self.engine.log[-1].last_seq]
 
     # -- faults
 
-    def strike(self, draw: random.Random) -> str:
-        """One fault. Gives its kind."""
-        name = draw.choice((*NAMES, *self.active()))
-        strikes = {
+    def inject_fault(self, rng: random.Random) -> str:
+        """Inject one random fault and return its kind."""
+        name = rng.choice((*NAMES, *self.active()))
+        injectors = {
             "crash": self._crash_for_a_while, "wipe": self._wipe, "pause": self._pause, "cut": self._cut,
             "isolate": self._isolate, "readers": self._isolate_with_readers, "engine stands": self._hold_engine,
             "stall": self._stall, "clock": self._jump,
         }  # fmt: skip
-        kind = draw.choice(list(strikes))
-        strikes[kind](name, draw)
+        kind = rng.choice(list(injectors))
+        injectors[kind](name, rng)
         return kind
 
-    def _crash_for_a_while(self, name: str, draw: random.Random) -> None:
+    def _crash_for_a_while(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
             self.crash(name)
-            self.after(draw.randint(10_000, 1_500_000), self.restart, name)
+            self.after(rng.randint(10_000, 1_500_000), self.restart, name)
 
-    def _wipe(self, name: str, draw: random.Random) -> None:
+    def _wipe(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
-            self._crash_for_a_while(name, draw)
+            self._crash_for_a_while(name, rng)
             self.wipe(name)
 
-    def _pause(self, name: str, draw: random.Random) -> None:
+    def _pause(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
-            self.pause(name, draw.randint(50_000, 2_000_000))
+            self.pause(name, rng.randint(50_000, 2_000_000))
 
-    def _cut(self, name: str, draw: random.Random) -> None:
-        ways = [(name, ENGINE.node), (ENGINE.node, name)]
-        self.cut(draw.sample(ways, draw.randint(1, 2)), draw.randint(50_000, 1_500_000))
+    def _cut(self, name: str, rng: random.Random) -> None:
+        links = [(name, ENGINE.node), (ENGINE.node, name)]
+        self.cut(rng.sample(links, rng.randint(1, 2)), rng.randint(50_000, 1_500_000))
 
-    def _isolate(self, name: str, draw: random.Random, lasts_us: int = 0) -> None:
-        others = [other for other in (*NAMES, ENGINE.node) if other != name]
-        ways = [way for other in others for way in ((name, other), (other, name))]
-        self.cut(ways, lasts_us or draw.randint(50_000, 1_500_000))
+    def _isolate(self, name: str, rng: random.Random, duration_us: int = 0) -> None:
+        peers = [other for other in (*NAMES, ENGINE.node) if other != name]
+        links = [link for other in peers for link in ((name, other), (other, name))]
+        self.cut(links, duration_us or rng.randint(50_000, 1_500_000))
 
-    def _isolate_with_readers(self, name: str, draw: random.Random) -> None:
+    def _isolate_with_readers(self, name: str, rng: random.Random) -> None:
         for leader in self.active():
             self.leave_readers(leader, 1_500_000)
-            self._isolate(leader, draw, 1_500_000)
+            self._isolate(leader, rng, 1_500_000)
 
-    def _hold_engine(self, name: str, draw: random.Random) -> None:
-        self.engine_back_us = self.now_us + draw.randint(50_000, 3_000_000)
+    def _hold_engine(self, name: str, rng: random.Random) -> None:
+        self.engine_back_us = self.now_us + rng.randint(50_000, 3_000_000)
 
-    def _stall(self, name: str, draw: random.Random) -> None:
+    def _stall(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
-            self.stall(name, draw.randint(50_000, 1_500_000))
+            self.stall(name, rng.randint(50_000, 1_500_000))
 
-    def _jump(self, name: str, draw: random.Random) -> None:
-        self.jump_clock(draw.randint(-3_000_000, 3_000_000), name)
+    def _jump(self, name: str, rng: random.Random) -> None:
+        self.jump_clock(rng.randint(-3_000_000, 3_000_000), name)
 
     def forget(self, batches: int) -> None:
-        """The engine comes back from an older copy."""
+        """Restore the engine from an older copy."""
         del self.engine.log[max(1, len(self.engine.log) - batches) :]
 
 
-def begun(seed: int) -> EngineCluster:
-    """A cluster with faults of its links and disks that are drawn from the seed."""
+def new_cluster(seed: int) -> EngineCluster:
+    """Return a cluster whose network and disk faults are drawn from the seed."""
     return EngineCluster(seed, Load(seed), FaultProfile.drawn(seed))
 
 
@@ -302,26 +304,25 @@ def end(cluster: EngineCluster) -> None:
 
 def run(seed: int) -> EngineCluster:
     """One schedule of faults. Raises InvariantViolation."""
-    draw, cluster = random.Random(f"faults {seed}"), begun(seed)
+    rng, cluster = random.Random(f"faults {seed}"), new_cluster(seed)
     while cluster.now_us < 12_000_000:
-        cluster.run_for(draw.randint(50_000, 900_000))
-        cluster.counts[cluster.strike(draw)] += 1
+        cluster.run_for(rng.randint(50_000, 900_000))
+        cluster.counts[cluster.inject_fault(rng)] += 1
     end(cluster)
     return cluster
 
 
 def run_forgetful(seed: int) -> EngineCluster:
-    """The engine is put back to older states, while a server is replaced that knows no more than another. Raises
-    InvariantViolation."""
-    draw, cluster = random.Random(f"states {seed}"), begun(seed)
+    """Restore the engine from old copies while a backup's disk is replaced. Raises InvariantViolation."""
+    rng, cluster = random.Random(f"states {seed}"), new_cluster(seed)
     for _ in range(4):
-        cluster.run_until(cluster.is_level, WITHIN_US, "the engine has everything, one server leads")
-        cluster.forget(draw.choice((1, 3, 20, 100)))
-        cluster.engine_back_us = cluster.now_us + draw.randint(0, 1_500_000)
-        replaced = draw.choice([name for name in NAMES if name not in cluster.active()])
-        cluster.crash(replaced)
-        cluster.wipe(replaced)
-        cluster.after(draw.randint(0, 2_000_000), cluster.restart, replaced)
-        cluster.run_for(draw.randint(2_000_000, 4_000_000))
+        cluster.run_until(cluster.is_caught_up, WITHIN_US, "the engine has everything, one server leads")
+        cluster.forget(rng.choice((1, 3, 20, 100)))
+        cluster.engine_back_us = cluster.now_us + rng.randint(0, 1_500_000)
+        replaced_name = rng.choice([name for name in NAMES if name not in cluster.active()])
+        cluster.crash(replaced_name)
+        cluster.wipe(replaced_name)
+        cluster.after(rng.randint(0, 2_000_000), cluster.restart, replaced_name)
+        cluster.run_for(rng.randint(2_000_000, 4_000_000))
     end(cluster)
     return cluster

@@ -1,5 +1,7 @@
-"""Many schedules of servers whose log an engine holds: `python -m tests.simulation.engine_schedules --count 2000`. In
-every fourth one the engine forgets."""
+"""Run many schedules with an external log: `python -m tests.simulation.engine_schedules --count 2000`.
+
+In every fourth schedule, the engine is restored from older copies.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +17,8 @@ from tests.simulation.engine_cluster import run, run_forgetful
 NAME: Final = "simulation.engine_schedules"
 
 
-def broken(seed: int) -> str | None:
-    """What a schedule breaks."""
+def violation_of(seed: int) -> str | None:
+    """Return the invariant violation of a seed's schedule, if any."""
     try:
         (run if seed % 4 else run_forgetful)(seed)
     except InvariantViolation as violation:
@@ -25,11 +27,17 @@ def broken(seed: int) -> str | None:
 
 
 def engine_schedules(count: int, seed: int) -> RunSeriesSummary:
-    """Schedules of `count` seeds from `seed` on."""
+    """Run the schedules of `count` seeds, starting at `seed`."""
     began_s = time.monotonic()
     with ProcessPoolExecutor() as pool:
-        found = zip(range(seed, seed + count), pool.map(broken, range(seed, seed + count), chunksize=8), strict=True)
-        failures = tuple(CheckFailure(what, replay(NAME, 1, one)) for one, what in found if what is not None)
+        results = zip(
+            range(seed, seed + count), pool.map(violation_of, range(seed, seed + count), chunksize=8), strict=True
+        )
+        failures = tuple(
+            CheckFailure(violation, replay(NAME, 1, failed_seed))
+            for failed_seed, violation in results
+            if violation is not None
+        )
     return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), {"seed": seed})
 
 

@@ -1,7 +1,6 @@
-"""Schedules by number: where each mutant is found, and which ones once failed for good reason.
+"""Seeds that detect each mutant, and seeds that once exposed a bug.
 
-The numbers hold for the harness as it is: a change of what it draws moves them, and
-`aulario sim --mutants --seeds 1000` gives the new ones.
+Any change to the simulator's random draws invalidates the seeds. `aulario sim --mutants --seeds 1000` finds new ones.
 """
 
 from __future__ import annotations
@@ -80,21 +79,23 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 9),
     "replaced disk counted": SeededSchedule(LEDGER, 219),
 }
-"""The first seed that finds each mutant, or the directed schedule that does, where no early seed comes to it."""
+"""The first seed that detects each mutant, or a directed schedule if no low seed does."""
 
 
 class Regression(NamedTuple):
-    """A schedule that failed before the fault was mended. The harness has drawn otherwise since for the older ones;
-    `mutant` has the same fault again, and FOUND_AT says where that is found now. None where the fault was the
-    harness's own."""
+    """A schedule that exposed a bug.
+
+    Older seeds no longer draw the same faults, so `mutant` reintroduces the bug and FOUND_AT gives a current seed for
+    it. `mutant` is None if the bug was in the simulator.
+    """
 
     schedule: SeededSchedule
     mutant: str | None
     sentence: str
 
 
-_LATE_ANSWER = "a late answer of the repair channel was taken for the answer to the present question"
-_EARLIER_LIFE = "a restarted primary took an earlier life's swap for its own; registers now name the life"
+_LATE_ANSWER = "a late reply on the repair channel was mistaken for the reply to the current fetch"
+_EARLIER_LIFE = "a restarted primary mistook a swap from before its restart for its own"
 
 REGRESSIONS: tuple[Regression, ...] = (
     Regression(SeededSchedule(LEDGER, 5), "late repair answer", _LATE_ANSWER),
@@ -104,22 +105,22 @@ REGRESSIONS: tuple[Regression, ...] = (
     Regression(
         SeededSchedule(ROOMS, 400),
         "cut batch read from the log",
-        "a batch already cut off but still on disk answered for the chain, and a late Mismatch was believed",
+        "a truncated batch was still read from disk, and a late Mismatch was trusted",
     ),
     Regression(
         SeededSchedule(FACULTIES, 31),
         "refusal of one attempt believed",
-        "a program took UNAVAILABLE for its end though an attempt before, unanswered, had been taken",
+        "a program treated UNAVAILABLE as final although an earlier, unanswered attempt had succeeded",
     ),
     Regression(
         SeededSchedule(ROOMS, 121),
         "replaced disk counted",
-        "a receipt counted a replaced disk, while the one before it was still counted in and its own was being so",
+        "a receipt counted a pending disk as a copy while the disk it replaced was still in sync",
     ),
     Regression(
         SeededSchedule(ROOMS, 2481),
         None,
-        "a forgetful disk was replaced, twice, while its acknowledgement was still under way",
+        "a disk that lost writes was replaced twice while its acknowledgement was in flight",
     ),
     Regression(
         SeededSchedule(ROOMS, 3884), None, "two batches of one microsecond were one microsecond apart in the log"
@@ -127,16 +128,16 @@ REGRESSIONS: tuple[Regression, ...] = (
     Regression(
         SeededSchedule(ROOMS, 6748),
         None,
-        "a batch bore the time of a clock that was read before a freeze, which was no stall yet",
+        "a batch had a timestamp from before a freeze that was too short to count as a stall",
     ),
-    Regression(SeededSchedule(ROOMS, 23952), None, "of two batches after such a freeze the second held rooms for less"),
-    Regression(SeededSchedule(LEDGER, 3296), None, "the disk of an heir lied that was about to lead"),
+    Regression(SeededSchedule(ROOMS, 23952), None, "the second batch after such a freeze had a shorter hold"),
+    Regression(SeededSchedule(LEDGER, 3296), None, "a backup's disk faked an fsync just before promotion"),
     Regression(
         SeededSchedule(LEDGER, 4358),
         None,
-        "a new disk was taken for counted in while the register still named the one before it",
+        "a new disk was treated as in sync while the register still named the old one",
     ),
 )
 
 COVERING = (SeededSchedule(LEDGER, 429), SeededSchedule(LEDGER, 966), SeededSchedule(LEDGER, 1211))
-"""Together they meet every transition and every kind of fault there is."""
+"""Together these schedules cover every role transition and every kind of fault."""

@@ -1,4 +1,4 @@
-"""Schedules meet what there is to meet, and what they do not meet is named."""
+"""The simulator's coverage of role transitions and fault kinds."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from es.testing.scripted_scenario import play
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import COVERING
 
-MOVE = re.compile(r"[ab] (\w+) -> (\w+) in epoch \d+: (.*)")
+TRANSITION = re.compile(r"[ab] (\w+) -> (\w+) in epoch \d+: (.*)")
 FAULT = re.compile(r" *(\d+)\.\d+ that was fault (\d+): (.*)")
 
 
-def test_every_transition_and_every_kind_of_fault_is_met() -> None:
+def test_covering_schedules_reach_every_transition_and_fault_kind() -> None:
     coverage = sum((run_schedule(schedule).coverage for schedule in COVERING), NOT_COVERED)
     missed = coverage.never_met()
     assert (missed["transitions"], missed["faults"]) == ([], [])
@@ -25,38 +25,38 @@ def test_every_transition_and_every_kind_of_fault_is_met() -> None:
     assert coverage.figures().startswith(f"transitions {len(POSSIBLE)} of {len(POSSIBLE)}, faults {len(KINDS)} of ")
 
 
-def test_coverage_is_what_the_trace_says() -> None:
+def test_coverage_counts_agree_with_the_trace() -> None:
     trace: list[str] = []
-    struck: list[int] = []
-    coverage = run_schedule(SeededSchedule(LEDGER, 2), trace, struck).coverage
-    moves = Counter((Role(before), why) for before, _, why in MOVE.findall("\n".join(trace)))
-    faults = [(int(number), kind) for _, number, kind in (one.groups() for one in map(FAULT.match, trace) if one)]
-    assert coverage.transitions == moves
+    fault_numbers: list[int] = []
+    coverage = run_schedule(SeededSchedule(LEDGER, 2), trace, fault_numbers).coverage
+    transitions = Counter((Role(before), reason) for before, _, reason in TRANSITION.findall("\n".join(trace)))
+    faults = [(int(number), kind) for _, number, kind in (match.groups() for match in map(FAULT.match, trace) if match)]
+    assert coverage.transitions == transitions
     assert coverage.faults == Counter(kind for _, kind in faults)
-    assert struck == [number for number, _ in faults]
+    assert fault_numbers == [number for number, _ in faults]
 
 
-def test_faults_that_follow_each_other_within_the_aftermath_are_pairs() -> None:
+def test_faults_in_close_succession_are_counted_as_pairs() -> None:
     trace: list[str] = []
     coverage = run_schedule(SeededSchedule(LEDGER, 2), trace).coverage
-    faults = [(int(ms), kind) for ms, _, kind in (one.groups() for one in map(FAULT.match, trace) if one)]
+    faults = [(int(ms), kind) for ms, _, kind in (match.groups() for match in map(FAULT.match, trace) if match)]
     for (ms, kind), (next_ms, next_kind) in pairwise(faults):
         if (next_ms - ms) * 1_000 <= AFTERMATH_US:
             assert coverage.pairs[kind, next_kind] > 0
     assert coverage.pairs.keys() <= set(PAIRS)
 
 
-def test_nodes_move_as_the_table_says() -> None:
+def test_traced_role_changes_follow_the_transition_table() -> None:
     for seed in range(4):
         trace: list[str] = []
         run_schedule(SeededSchedule(LEDGER, seed), trace)
-        for before, after, why in MOVE.findall("\n".join(trace)):
-            assert TRANSITIONS[Role(before), why] is Role(after)
+        for before, after, reason in TRANSITION.findall("\n".join(trace)):
+            assert TRANSITIONS[Role(before), reason] is Role(after)
 
 
-def test_what_was_not_met_is_named() -> None:
-    one = POSSIBLE[0]
-    coverage = FaultCoverage(Counter({one: 3}), Counter({KINDS[0]: 2}), Counter())
+def test_uncovered_transitions_faults_and_pairs_are_reported() -> None:
+    transition = POSSIBLE[0]
+    coverage = FaultCoverage(Counter({transition: 3}), Counter({KINDS[0]: 2}), Counter())
     missed = coverage.never_met()
     assert len(missed["transitions"]) == len(POSSIBLE) - 1
     assert missed["faults"] == list(KINDS[1:])
@@ -67,20 +67,22 @@ def test_what_was_not_met_is_named() -> None:
     assert (coverage + coverage).counts()["faults"][KINDS[0]] == 4
 
 
-def test_what_is_impossible_stands_in_the_table() -> None:
+def test_possible_and_impossible_transitions_partition_the_table() -> None:
     assert TRANSITIONS.keys() >= IMPOSSIBLE
     assert set(POSSIBLE) == TRANSITIONS.keys() - IMPOSSIBLE
 
 
-def test_a_promise_that_comes_too_late_is_given_up() -> None:
-    """The primary returns while the disk of its heir hangs."""
+def test_promotion_is_abandoned_if_another_epoch_starts_during_the_promise() -> None:
+    """The primary restarts while the backup's disk hangs."""
     commands = ("run 1000", "crash a", "run 450", "stall b 280", "run 120", "restart a", "run 200")
     script = "\n".join(f"> {command}" for command in commands)
-    moves = [(Role(before), reason) for before, _, reason in MOVE.findall(play(script)) if before == "promising"]
-    assert moves == [(Role.PROMISING, "another epoch began")]
+    transitions = [
+        (Role(before), reason) for before, _, reason in TRANSITION.findall(play(script)) if before == "promising"
+    ]
+    assert transitions == [(Role.PROMISING, "another epoch began")]
 
 
-def test_a_promise_is_not_made_twice() -> None:
+def test_restarted_backup_reuses_its_stored_promise() -> None:
     script = "\n".join(
         f"> {command}"
         for command in (
@@ -88,5 +90,7 @@ def test_a_promise_is_not_made_twice() -> None:
             "restart b", "run 1500",
         )
     )  # fmt: skip
-    moves = [(Role(before), reason) for before, _, reason in MOVE.findall(play(script)) if before == "following"]
-    assert moves[-1] == (Role.FOLLOWING, "the witness granted again what was promised before")
+    transitions = [
+        (Role(before), reason) for before, _, reason in TRANSITION.findall(play(script)) if before == "following"
+    ]
+    assert transitions[-1] == (Role.FOLLOWING, "the witness granted again what was promised before")

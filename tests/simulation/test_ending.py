@@ -1,4 +1,4 @@
-"""`aulario sim` that is told to end, or killed, leaves none of its processes behind."""
+"""`aulario sim` leaves no worker process behind when it is interrupted or killed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.process.running_cluster import REPOSITORY, environ, wait_for
 from tests.waiting import WITHIN_S
 
 JOBS = 2
-TOLD_TO_END = 130
+INTERRUPTED = 130
 
 
 def workers_of(pid: int) -> list[int] | None:
@@ -27,9 +27,9 @@ def workers_of(pid: int) -> list[int] | None:
 
 @pytest.mark.parametrize(
     ("number", "code"),
-    [(signal.SIGINT, TOLD_TO_END), (signal.SIGTERM, TOLD_TO_END), (signal.SIGKILL, -signal.SIGKILL)],
+    [(signal.SIGINT, INTERRUPTED), (signal.SIGTERM, INTERRUPTED), (signal.SIGKILL, -signal.SIGKILL)],
 )
-def test_no_worker_outlives_it(number: signal.Signals, code: int) -> None:
+def test_no_worker_outlives_the_sim_command(number: signal.Signals, code: int) -> None:
     command = [sys.executable, "-m", "ops.cli", "sim", "--seeds", "100000", "--load", "rooms", "--jobs", str(JOBS)]
     with subprocess.Popen(
         command, cwd=REPOSITORY, env=environ(), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -37,5 +37,5 @@ def test_no_worker_outlives_it(number: signal.Signals, code: int) -> None:
     ) as process:  # fmt: skip
         wait_for(lambda: workers_of(process.pid), "all of its workers")
         process.send_signal(number)
-        printed, _ = process.communicate(timeout=WITHIN_S)  # ends only once nobody holds its stdout any more
-    assert (process.returncode, printed) == (code, b"")
+        stdout, _ = process.communicate(timeout=WITHIN_S)  # returns once every worker has closed stdout
+    assert (process.returncode, stdout) == (code, b"")

@@ -1,4 +1,4 @@
-"""What a faulty cluster does to its processes, seen from what they are given and what they answer."""
+"""The effects of simulated faults on a process's inputs and replies."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ LOOK_EVERY_US = 100
 Ages = list[tuple[str, bool]]
 
 
-class Silent:
-    """A load that asks nothing of its own, and keeps what it is told."""
+class RecordingLoad:
+    """A workload that sends nothing and records the replies it receives."""
 
     def __init__(self) -> None:
         self.commands = 0
-        self.told: list[Any] = []
+        self.replies: list[Any] = []
 
     def start(self, cluster: SimulatedCluster) -> None: ...
 
@@ -36,75 +36,77 @@ class Silent:
         return True
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        self.told.append((waiter, answer))
+        self.replies.append((waiter, answer))
 
     def check(self, cluster: SimulatedCluster) -> None: ...
 
 
 @pytest.fixture
 def cluster() -> FaultyCluster:
-    made = FaultyCluster(3, lambda: [Ledger()], Silent(), Timing(), CALM)
-    made.run_for(1_000_000)
-    assert made.active() == ["a"] and made.in_sync()
-    return made
+    new_cluster = FaultyCluster(3, lambda: [Ledger()], RecordingLoad(), Timing(), CALM)
+    new_cluster.run_for(1_000_000)
+    assert new_cluster.active() == ["a"] and new_cluster.in_sync()
+    return new_cluster
 
 
 @pytest.fixture
-def given(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> Ages:
-    """What `a` takes, in order, and whether the reading it takes it with is as old as the freeze."""
-    taken: Ages = []
+def calls(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> Ages:
+    """The calls to replica `a`, in order, each with whether its clock reading is from before the freeze."""
+    recorded_calls: Ages = []
 
-    def watch(what: str) -> None:
-        original: Callable[..., Any] = getattr(Replica, what)
+    def watch(method: str) -> None:
+        original: Callable[..., Any] = getattr(Replica, method)
 
         def watched(self: Replica, *arguments: Any) -> Any:
             if self is cluster.nodes["a"].replica:
                 age_us = SimulatedCluster.clock(cluster, "a").boot_us - arguments[-1].boot_us
-                taken.append((what, age_us >= FROZEN_US))
+                recorded_calls.append((method, age_us >= FROZEN_US))
             return original(self, *arguments)
 
-        monkeypatch.setattr(Replica, what, watched)
+        monkeypatch.setattr(Replica, method, watched)
 
-    for what in ("submit", "step", "persisted", "tick", "flush"):
-        watch(what)
-    return taken
-
-
-def told(cluster: FaultyCluster) -> list[Any]:
-    assert isinstance(cluster.load, Silent)
-    return cluster.load.told
+    for method in ("submit", "step", "persisted", "tick", "flush"):
+        watch(method)
+    return recorded_calls
 
 
-def test_requests_drained_after_a_freeze_get_the_time_before_it(cluster: FaultyCluster, given: Ages) -> None:
+def replies(cluster: FaultyCluster) -> list[Any]:
+    assert isinstance(cluster.load, RecordingLoad)
+    return cluster.load.replies
+
+
+def test_request_handled_in_a_frozen_loop_iteration_gets_a_stale_clock_reading(
+    cluster: FaultyCluster, calls: Ages
+) -> None:
     cluster.freeze("a", FROZEN_US, [REQUESTS])
     cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(FROZEN_US)
-    assert given == []
+    assert calls == []
     cluster.run_for(Timing().beacon_us)
-    assert given[0] == ("submit", True)
-    assert {what for what, old in given[1:] if not old} >= {"tick", "step"}
-    assert not any(old for _, old in given[1:])
+    assert calls[0] == ("submit", True)
+    assert {method for method, is_stale in calls[1:] if not is_stale} >= {"tick", "step"}
+    assert not any(is_stale for _, is_stale in calls[1:])
 
 
-def test_what_is_not_ready_waits_for_the_next_turn(cluster: FaultyCluster, given: Ages) -> None:
+def test_request_not_polled_before_a_freeze_gets_a_fresh_clock_reading(cluster: FaultyCluster, calls: Ages) -> None:
     cluster.freeze("a", FROZEN_US, [source for source in SOURCES if source != REQUESTS])
     cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(FROZEN_US + 1_000)
-    assert ("submit", False) in given
-    assert given.index(("tick", False)) < given.index(("submit", False))
-    assert not any(old for _, old in given)
+    assert ("submit", False) in calls
+    assert calls.index(("tick", False)) < calls.index(("submit", False))
+    assert not any(is_stale for _, is_stale in calls)
 
 
-def test_a_pause_outside_a_turn_makes_nothing_old(cluster: FaultyCluster, given: Ages) -> None:
+def test_pause_between_loop_iterations_causes_no_stale_clock_reading(cluster: FaultyCluster, calls: Ages) -> None:
     cluster.freeze("a", FROZEN_US, [REQUESTS])
     cluster.pause("a", 2 * FROZEN_US)
     cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(3 * FROZEN_US)
-    assert ("submit", False) in given
-    assert not any(old for _, old in given)
+    assert ("submit", False) in calls
+    assert not any(is_stale for _, is_stale in calls)
 
 
-def test_a_retired_node_is_started_by_healing_only(cluster: FaultyCluster) -> None:
+def test_retired_node_ignores_restart_but_starts_on_heal(cluster: FaultyCluster) -> None:
     cluster.retire("b")
     cluster.restart("b")
     cluster.run_for(1_000_000)
@@ -122,12 +124,14 @@ def test_a_retired_node_can_be_brought_back(cluster: FaultyCluster) -> None:
     assert cluster.nodes["b"].replica is not None
 
 
-def test_what_is_sent_to_a_paused_witness_waits(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    heard_at_us: list[int] = []
+def test_messages_to_a_paused_witness_are_delivered_when_it_resumes(
+    cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    received_at_us: list[int] = []
     step = Witness.step
 
     def watched(self: Witness, message: Any, now_us: int) -> Any:
-        heard_at_us.append(cluster.now_us)
+        received_at_us.append(cluster.now_us)
         return step(self, message, now_us)
 
     monkeypatch.setattr(Witness, "step", watched)
@@ -135,13 +139,13 @@ def test_what_is_sent_to_a_paused_witness_waits(cluster: FaultyCluster, monkeypa
     cluster.pause_witness(FROZEN_US)
     cluster.run_for(FROZEN_US + 5_000)
     assert cluster.witness is witness
-    assert len([at_us for at_us in heard_at_us if at_us < thaws_us + 1_000]) >= 2 * (
+    assert len([at_us for at_us in received_at_us if at_us < thaws_us + 1_000]) >= 2 * (
         FROZEN_US // Timing().heartbeat_us - 1
     )
-    assert min(heard_at_us) >= thaws_us
+    assert min(received_at_us) >= thaws_us
 
 
-def test_a_swap_is_under_way_until_the_witness_has_saved_it(cluster: FaultyCluster) -> None:
+def test_swap_is_in_flight_until_the_witness_has_saved_it(cluster: FaultyCluster) -> None:
     epoch = cluster.register.epoch
     cluster.crash("b")
     cluster.run_for(Timing().shrink_us - FROZEN_US // 2)
@@ -150,7 +154,7 @@ def test_a_swap_is_under_way_until_the_witness_has_saved_it(cluster: FaultyClust
     cluster.run_for(FROZEN_US - 10_000)
     cluster.crash("a")
     assert (cluster.swap_under_way("a"), cluster.swap_under_way("b")) == (True, False)
-    assert not cluster.saves_swap_of("a"), "it has not heard it yet"
+    assert not cluster.saves_swap_of("a"), "the witness has not received the swap yet"
     for _ in range(FROZEN_US // LOOK_EVERY_US):
         if cluster.saves_swap_of("a"):
             break
@@ -161,7 +165,7 @@ def test_a_swap_is_under_way_until_the_witness_has_saved_it(cluster: FaultyClust
     assert cluster.register.in_sync == (cluster.nodes["a"].member,)
 
 
-def test_a_swap_that_waits_too_long_at_a_paused_witness_is_none(cluster: FaultyCluster) -> None:
+def test_swap_delayed_too_long_by_a_paused_witness_is_ignored(cluster: FaultyCluster) -> None:
     register, frozen_us = cluster.register, 3 * Timing().grace_us
     cluster.crash("b")
     cluster.run_for(Timing().shrink_us - FROZEN_US)
@@ -169,24 +173,24 @@ def test_a_swap_that_waits_too_long_at_a_paused_witness_is_none(cluster: FaultyC
     cluster.run_for(2 * FROZEN_US)
     cluster.crash("a")
     assert cluster.swap_under_way("a")
-    cluster.run_until(lambda: not cluster.swap_under_way("a"), frozen_us, "the witness has heard it")
+    cluster.run_until(lambda: not cluster.swap_under_way("a"), frozen_us, "the witness has received the swap")
     assert cluster.register == register
     assert cluster.witness is not None
     assert cluster.witness.ignored["swap that waited"] > 0
 
 
-def test_a_new_disk_is_not_in_sync_while_the_one_before_it_is_counted_in(cluster: FaultyCluster) -> None:
+def test_wiped_node_is_not_in_sync_while_the_register_names_its_old_disk(cluster: FaultyCluster) -> None:
     cluster.crash("b")
     cluster.wipe("b")
     cluster.restart("b")
     assert cluster.active() == ["a"]
     assert len(cluster.register.in_sync) == 2
     assert not cluster.in_sync()
-    cluster.run_until(cluster.in_sync, 2_000_000, "the new disk is counted in")
+    cluster.run_until(cluster.in_sync, 2_000_000, "the new disk is in sync")
     assert cluster.nodes["b"].member in cluster.register.in_sync
 
 
-def test_only_readers_reach_a_server_that_has_lost_its_clients(
+def test_server_cut_off_from_clients_receives_only_probe_reads(
     cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     reads: list[tuple[str, int]] = []
@@ -195,16 +199,16 @@ def test_only_readers_reach_a_server_that_has_lost_its_clients(
     cluster.request("a", "w", "ledger", Credit("x", 5))
     cluster.run_for(FROZEN_US)
     assert len(reads) == FROZEN_US // READ_EVERY_US
-    assert told(cluster) == []
+    assert replies(cluster) == []
     cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(50_000)
-    assert told(cluster) == [("w", 0)]
+    assert replies(cluster) == [("w", 0)]
 
 
-def test_nobody_else_hears_that_a_reader_was_refused(cluster: FaultyCluster) -> None:
+def test_refusals_of_probe_reads_do_not_reach_the_workload(cluster: FaultyCluster) -> None:
     cluster.leave_readers("b", FROZEN_US)
     cluster.run_for(2 * FROZEN_US)
-    assert told(cluster) == []
+    assert replies(cluster) == []
     cluster.request("b", "w", "ledger", ReadTotal())
     cluster.run_for(50_000)
-    assert told(cluster) == [("w", Refusal("NOT_ACTIVE", "a"))]
+    assert replies(cluster) == [("w", Refusal("NOT_ACTIVE", "a"))]

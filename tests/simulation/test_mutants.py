@@ -1,4 +1,4 @@
-"""The checker finds what it is there to find: with one rule broken, the suite fails where it is known to."""
+"""Mutation tests: with one rule disabled, a known schedule must fail."""
 
 from __future__ import annotations
 
@@ -20,41 +20,41 @@ from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedule, run_schedules
 from tests.simulation.known_schedules import FOUND_AT, REGRESSIONS
 
-RULES_BROKEN = {
+REQUIRED_MUTANTS = {
     "expiry not logged", "self-promotion", "going alone without the witness", "no duplicate table",
     "reply before replication", "acknowledgement before fsync", "no epoch fence", "joining early",
     "compare-and-swap without compare", "stale pending reply", "acknowledgement of any epoch", "late promise",
     "resumed epoch", "early duplicate answer", "read without a lease", "no start barrier", "hash not checked",
     "deadline by wall clock", "partial batch applied", "mobile lab counted twice",
 }  # fmt: skip
-"""What a proof of this protocol must at least be able to find."""
+"""The minimum set of bugs that the simulator must detect."""
 
 
-def visit(where: SeededSchedule | str) -> None:
-    if isinstance(where, str):
-        play(DIRECTED[where])
+def run_seed_or_script(schedule: SeededSchedule | str) -> None:
+    if isinstance(schedule, str):
+        play(DIRECTED[schedule])
     else:
-        run_schedule(where)
+        run_schedule(schedule)
 
 
 @pytest.mark.prove
 @pytest.mark.parametrize("name", MUTANTS)
-def test_a_mutant_is_found(name: str) -> None:
+def test_mutant_fails_its_known_schedule(name: str) -> None:
     with applied(MUTANTS[name]), pytest.raises((InvariantViolation, AssertionError, KeyError)):
-        visit(FOUND_AT[name])
+        run_seed_or_script(FOUND_AT[name])
 
 
 @pytest.mark.prove
-@pytest.mark.parametrize("where", sorted(set(FOUND_AT.values()), key=str), ids=str)
-def test_without_a_mutant_nothing_is_found_there(where: SeededSchedule | str) -> None:
-    visit(where)
+@pytest.mark.parametrize("schedule", sorted(set(FOUND_AT.values()), key=str), ids=str)
+def test_known_schedule_passes_without_its_mutant(schedule: SeededSchedule | str) -> None:
+    run_seed_or_script(schedule)
 
 
-def test_the_table_of_mutants_is_whole() -> None:
+def test_every_mutant_has_a_known_schedule() -> None:
     assert set(FOUND_AT) == set(MUTANTS)
     assert {regression.mutant for regression in REGRESSIONS if regression.mutant is not None} <= set(MUTANTS)
-    assert len(RULES_BROKEN) == 20
-    assert set(MUTANTS) >= RULES_BROKEN
+    assert len(REQUIRED_MUTANTS) == 20
+    assert set(MUTANTS) >= REQUIRED_MUTANTS
 
 
 @pytest.mark.prove
@@ -65,14 +65,14 @@ def test_each_directed_schedule_finds_the_mutant_it_is_named_after() -> None:
 
 
 @pytest.mark.parametrize("name", MUTANTS)
-def test_a_mutant_is_gone_after_its_run(name: str) -> None:
+def test_mutant_patches_are_reverted_after_use(name: str) -> None:
     def methods() -> list[object]:
         return [owner.__dict__[attribute] for owner, attribute, _ in MUTANTS[name].changes]
 
-    before = methods()
+    original_methods = methods()
     with applied(MUTANTS[name]):
-        assert methods() == [replacement for _, _, replacement in MUTANTS[name].changes] != before
-    assert methods() == before
+        assert methods() == [replacement for _, _, replacement in MUTANTS[name].changes] != original_methods
+    assert methods() == original_methods
 
 
 def test_mutants_use_only_private_attributes_that_exist() -> None:
@@ -81,26 +81,26 @@ def test_mutants_use_only_private_attributes_that_exist() -> None:
     folders = ("es", "projections", "nodes")
     paths = [path.relative_to(root) for folder in folders for path in (root / folder).rglob("*.py")]
     source = "".join((root / path).read_text(encoding="utf-8") for path in paths if "mutant" not in str(path))
-    existing = set(re.findall(r"\b_\w+", source))
+    existing_names = set(re.findall(r"\b_\w+", source))
     for name, mutant in MUTANTS.items():
         for _, _, replacement in mutant.changes:
             function = replacement.fget if isinstance(replacement, property) else replacement
             if isfunction(function):
-                used = {one for one in function.__code__.co_names if re.match("_[a-z]", one)}
-                assert used - function.__globals__.keys() - existing == set(), name
+                used_names = {attribute for attribute in function.__code__.co_names if re.match("_[a-z]", attribute)}
+                assert used_names - function.__globals__.keys() - existing_names == set(), name
 
 
 @pytest.mark.prove
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
-    heard: list[int] = []
-    where = FOUND_AT["joining early"]
-    assert isinstance(where, SeededSchedule)
+    progress_reports: list[int] = []
+    schedule = FOUND_AT["joining early"]
+    assert isinstance(schedule, SeededSchedule)
     with open_pool(jobs) as pool:
-        (found,) = search(pool, ["joining early"], [LEDGER, ROOMS], range(where.seed + 60), heard.append)
-    assert found.seeded is not None
-    assert found.seeded.where == where
-    assert (found.seeded.invariant, heard, found.survives) == ("I4", [1], False)
+        (result,) = search(pool, ["joining early"], [LEDGER, ROOMS], range(schedule.seed + 60), progress_reports.append)
+    assert result.seeded is not None
+    assert result.seeded.where == schedule
+    assert (result.seeded.invariant, progress_reports, result.survives) == ("I4", [1], False)
 
 
 @pytest.mark.prove
@@ -118,9 +118,9 @@ def test_a_search_stops_where_it_has_found_a_mutant(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.prove
-def test_a_search_tells_directed_schedules_from_seeds() -> None:
+def test_search_reports_directed_schedules_separately_from_seeds() -> None:
     with open_pool(1) as pool:
-        (found,) = search(pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None)
-    assert found.seeded is None
-    assert {"pending given up without asking", "read without the lease of pending"} == set(found.row()["directed"])
-    assert not found.survives
+        (result,) = search(pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None)
+    assert result.seeded is None
+    assert {"pending given up without asking", "read without the lease of pending"} == set(result.row()["directed"])
+    assert not result.survives

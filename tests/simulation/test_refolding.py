@@ -1,4 +1,4 @@
-"""I8 at the end of a schedule: every node's state is held against the fold of the log, wherever that state stands."""
+"""I8 at the end of a schedule: each node's state must equal a replay of the log up to its applied seq."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from es.testing.fault_profile import CALM
 CREDITS = 5
 
 
-class Deaf:
-    """A load that asks nothing of its own and does not listen."""
+class NoLoad:
+    """A workload that sends nothing and ignores replies."""
 
     commands = 0
 
@@ -35,21 +35,21 @@ class Deaf:
 
 @pytest.fixture
 def cluster() -> SimulatedCluster:
-    made = SimulatedCluster(3, lambda: [Ledger()], Deaf(), Timing(), CALM)
-    made.run_for(1_000_000)
+    new_cluster = SimulatedCluster(3, lambda: [Ledger()], NoLoad(), Timing(), CALM)
+    new_cluster.run_for(1_000_000)
     for number in range(CREDITS):
-        made.request("a", "w", "ledger", Credit(f"credit {number}", 1))
-        made.run_for(100_000)
-    made.run_until(made.settled, 1_000_000, "equal logs")
-    return made
+        new_cluster.request("a", "w", "ledger", Credit(f"credit {number}", 1))
+        new_cluster.run_for(100_000)
+    new_cluster.run_until(new_cluster.settled, 1_000_000, "equal logs")
+    return new_cluster
 
 
 def replicas_of(cluster: SimulatedCluster) -> dict[str, Replica]:
     return {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
 
 
-def put_back(replica: Replica, batches: int) -> None:
-    """Its state stands so many batches before the end of its log."""
+def rewind(replica: Replica, batches: int) -> None:
+    """Rebuild the replica's state without the last `batches` batches of its log."""
     node = replica.node
     node.fold = node.fold.fresh()
     for batch in list(node.chain.log.batches())[:-batches]:
@@ -62,20 +62,20 @@ def tamper(replica: Replica) -> None:
     ledger.total += 1
 
 
-@pytest.mark.parametrize("behind", [None, "a", "b"])
-def test_a_state_may_stand_anywhere_in_the_log(cluster: SimulatedCluster, behind: str | None) -> None:
-    if behind is not None:
-        put_back(replicas_of(cluster)[behind], 2)
+@pytest.mark.parametrize("lagging_node", [None, "a", "b"])
+def test_state_that_lags_behind_the_log_passes_the_check(cluster: SimulatedCluster, lagging_node: str | None) -> None:
+    if lagging_node is not None:
+        rewind(replicas_of(cluster)[lagging_node], 2)
     cluster.checker.on_end(cluster.logs(), replicas_of(cluster))
 
 
 @pytest.mark.parametrize("name", ["a", "b"])
-@pytest.mark.parametrize("behind", [None, "a", "b"])
-def test_a_state_that_is_not_the_logs_is_found_on_either_node(
-    cluster: SimulatedCluster, name: str, behind: str | None
+@pytest.mark.parametrize("lagging_node", [None, "a", "b"])
+def test_tampered_state_on_either_node_violates_i8(
+    cluster: SimulatedCluster, name: str, lagging_node: str | None
 ) -> None:
-    if behind is not None:
-        put_back(replicas_of(cluster)[behind], 2)
+    if lagging_node is not None:
+        rewind(replicas_of(cluster)[lagging_node], 2)
     tamper(replicas_of(cluster)[name])
     with pytest.raises(InvariantViolation, match=f"I8: the state of {name} differs from a replay of its log"):
         cluster.checker.on_end(cluster.logs(), replicas_of(cluster))

@@ -1,4 +1,4 @@
-"""The fixed part of the simulation: the same schedules on every run. Longer ones: `aulario sim --seeds N`."""
+"""A fixed set of simulated schedules. For more, run `aulario sim --seeds N`."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ CHUNK = 10
 
 
 @pytest.mark.parametrize(
-    "first", [0, *(pytest.param(first, marks=pytest.mark.prove) for first in range(CHUNK, SEEDS_PER_LOAD, CHUNK))]
+    "first_seed", [0, *(pytest.param(first, marks=pytest.mark.prove) for first in range(CHUNK, SEEDS_PER_LOAD, CHUNK))]
 )
 @pytest.mark.parametrize("load", LOADS)
-def test_every_invariant_holds_in_every_schedule(load: str, first: int) -> None:
-    tally = run_schedules([SeededSchedule(load, seed) for seed in range(first, first + CHUNK)])
-    assert tally.failure is None, f"{tally.failure}\nreplay: {tally.failure.replay(None)}"
-    assert tally.schedules == CHUNK
+def test_every_invariant_holds_in_every_schedule(load: str, first_seed: int) -> None:
+    totals = run_schedules([SeededSchedule(load, seed) for seed in range(first_seed, first_seed + CHUNK)])
+    assert totals.failure is None, f"{totals.failure}\nreplay: {totals.failure.replay(None)}"
+    assert totals.schedules == CHUNK
 
 
 @pytest.mark.parametrize("load", ONE_ROUND_TRIP_LOADS)
@@ -52,17 +52,17 @@ def test_every_invariant_holds_with_one_round_trip(load: str, monkeypatch: pytes
 
 
 @pytest.mark.parametrize("name", DIRECTED)
-def test_every_invariant_holds_where_chance_hardly_leads(name: str) -> None:
+def test_every_invariant_holds_in_directed_schedules(name: str) -> None:
     play(DIRECTED[name])
 
 
-@pytest.mark.parametrize("regression", REGRESSIONS, ids=lambda one: str(one.schedule))
-def test_what_once_failed_holds(regression: Regression) -> None:
+@pytest.mark.parametrize("regression", REGRESSIONS, ids=lambda regression: str(regression.schedule))
+def test_schedule_that_once_exposed_a_bug_passes(regression: Regression) -> None:
     run_schedule(regression.schedule)
 
 
 @pytest.mark.parametrize("load", LOADS)
-def test_a_schedule_asks_enough_and_enough_goes_wrong(load: str) -> None:
+def test_schedule_has_a_minimum_number_of_commands_and_faults(load: str) -> None:
     for seed in range(3):
         outcome = run_schedule(SeededSchedule(load, seed))
         assert outcome.commands >= COMMANDS_MIN == 100
@@ -70,14 +70,14 @@ def test_a_schedule_asks_enough_and_enough_goes_wrong(load: str) -> None:
 
 
 @pytest.mark.parametrize("load", LOADS)
-def test_a_seed_decides_everything(load: str) -> None:
+def test_same_seed_gives_the_same_trace_and_outcome(load: str) -> None:
     traces: list[list[str]] = [[], []]
     outcomes = [run_schedule(SeededSchedule(load, 7), trace) for trace in traces]
     assert traces[0] == traces[1] != []
     assert outcomes[0] == outcomes[1]
 
 
-def test_another_seed_or_draw_is_another_schedule() -> None:
+def test_different_seed_or_draw_gives_a_different_trace() -> None:
     traces: set[tuple[str, ...]] = set()
     for schedule in (SeededSchedule(LEDGER, 0), SeededSchedule(LEDGER, 1), SeededSchedule(LEDGER, 0, draw=1)):
         trace: list[str] = []
@@ -86,11 +86,11 @@ def test_another_seed_or_draw_is_another_schedule() -> None:
     assert len(traces) == 3
 
 
-def test_processes_meet_what_one_process_meets() -> None:
+def test_parallel_run_gives_the_same_totals_as_a_single_process() -> None:
     seeds = range(SEEDS_PER_TASK + 3)
-    tallies = []
+    totals_by_job_count = []
     for jobs in (1, 2):
         with open_pool(jobs) as pool:
-            tallies.append(list(run_parallel(pool, [LEDGER], seeds, None)))
-    assert tallies[0] == tallies[1]
-    assert tallies[0][-1].schedules == len(seeds)
+            totals_by_job_count.append(list(run_parallel(pool, [LEDGER], seeds, None)))
+    assert totals_by_job_count[0] == totals_by_job_count[1]
+    assert totals_by_job_count[0][-1].schedules == len(seeds)

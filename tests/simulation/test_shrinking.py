@@ -1,4 +1,4 @@
-"""A failure is made small enough to read, and what is printed shows it again, word for word."""
+"""A failing schedule is shrunk to a short trace, which the printed command reproduces."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, shrink, watch
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
 
-FEW_TOGETHER = "late promise"
-MUTANTS = (FEW_TOGETHER, "going alone without the witness")
-"""One that a few faults together bring about, one that hardly needs any; both of the load that takes least."""
+MULTI_FAULT_MUTANT = "late promise"
+MUTANTS = (MULTI_FAULT_MUTANT, "going alone without the witness")
+"""One mutant needs several faults to fail, the other hardly any. Both use the fastest workload."""
 
 
 def failing(mutant: str) -> SeededSchedule:
-    where = FOUND_AT[mutant]
-    assert isinstance(where, SeededSchedule)
-    return where
+    schedule = FOUND_AT[mutant]
+    assert isinstance(schedule, SeededSchedule)
+    return schedule
 
 
 @cache
@@ -32,59 +32,59 @@ def shrunk_once(mutant: str) -> ShrinkResult:
 
 
 @pytest.mark.parametrize("mutant", [pytest.param(MUTANTS[0], marks=pytest.mark.prove), MUTANTS[1]])
-def test_fewer_faults_break_the_same_invariant(mutant: str) -> None:
-    shrunk = shrunk_once(mutant)
-    before, after = shrunk.before, shrunk.after
-    assert before.failure is not None and after.failure is not None
-    assert after.failure.invariant == before.failure.invariant
-    assert len(after.struck) < len(before.struck)
-    assert len(after.trace) < 60
-    assert after.trace[-1] == f"VIOLATION {after.failure.sentence}"
-    assert shrunk.runs <= 100
-    assert watch(after.schedule, mutant) == after
+def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: str) -> None:
+    result = shrunk_once(mutant)
+    original_run, shrunk_run = result.before, result.after
+    assert original_run.failure is not None and shrunk_run.failure is not None
+    assert shrunk_run.failure.invariant == original_run.failure.invariant
+    assert len(shrunk_run.struck) < len(original_run.struck)
+    assert len(shrunk_run.trace) < 60
+    assert shrunk_run.trace[-1] == f"VIOLATION {shrunk_run.failure.sentence}"
+    assert result.runs <= 100
+    assert watch(shrunk_run.schedule, mutant) == shrunk_run
 
 
 @pytest.mark.prove
-def test_the_command_that_is_printed_shows_it_again() -> None:
-    mutant = FEW_TOGETHER
-    after = shrunk_once(mutant).after
-    assert after.failure is not None
-    program, *arguments = shlex.split(after.failure.replay(mutant))
+def test_printed_replay_command_reproduces_the_trace() -> None:
+    mutant = MULTI_FAULT_MUTANT
+    shrunk_run = shrunk_once(mutant).after
+    assert shrunk_run.failure is not None
+    program, *arguments = shlex.split(shrunk_run.failure.replay(mutant))
     result = CliRunner().invoke(cli, arguments)
     assert (program, result.exit_code) == ("aulario", 1)
-    assert "\n".join(after.trace) in result.stdout
+    assert "\n".join(shrunk_run.trace) in result.stdout
 
 
-def test_no_run_is_made_beyond_the_bounds() -> None:
-    assert shrink(failing(FEW_TOGETHER), FEW_TOGETHER, runs_max=3, seconds_max=math.inf).runs == 3
-    unchanged = shrink(failing(FEW_TOGETHER), FEW_TOGETHER, seconds_max=0.0)
-    assert (unchanged.runs, unchanged.before) == (0, unchanged.after)
+def test_shrinking_respects_its_run_and_time_limits() -> None:
+    assert shrink(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, runs_max=3, seconds_max=math.inf).runs == 3
+    result = shrink(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, seconds_max=0.0)
+    assert (result.runs, result.before) == (0, result.after)
 
 
-def test_what_does_not_fail_cannot_be_shrunk() -> None:
+def test_passing_schedule_cannot_be_shrunk() -> None:
     with pytest.raises(ValueError, match="it does not fail"):
         shrink(SeededSchedule(LEDGER, 7), None)
 
 
-def test_a_fault_left_out_changes_neither_kind_nor_moment_of_the_others() -> None:
-    def faults(seen: ScheduleRun) -> dict[int, str]:
-        lines = [line for line in seen.trace if "that was fault" in line]
-        return dict(zip(seen.struck, lines, strict=True))
+def test_omitting_a_fault_keeps_the_kind_and_time_of_the_other_faults() -> None:
+    def faults(schedule_run: ScheduleRun) -> dict[int, str]:
+        lines = [line for line in schedule_run.trace if "that was fault" in line]
+        return dict(zip(schedule_run.struck, lines, strict=True))
 
-    whole = watch(SeededSchedule(LEDGER, 7), None)
-    left_out = whole.struck[1]
-    without = watch(SeededSchedule(LEDGER, 7, without=frozenset({left_out})), None)
-    in_both = faults(whole).keys() & faults(without).keys()
-    assert left_out not in in_both
-    assert max(in_both) > left_out
-    assert all(faults(without)[number] == faults(whole)[number] for number in in_both)
-
-
-def test_calm_rates_do_nothing() -> None:
-    seed = next(seed for seed in range(100) if _drawn(seed, frozenset())["lost"])
-    assert _drawn(seed, frozenset(RATES)) == {"lost": 0, "duplicated": 0, "fsync stall": 0}
+    full_run = watch(SeededSchedule(LEDGER, 7), None)
+    omitted_fault = full_run.struck[1]
+    reduced_run = watch(SeededSchedule(LEDGER, 7, without=frozenset({omitted_fault})), None)
+    in_both = faults(full_run).keys() & faults(reduced_run).keys()
+    assert omitted_fault not in in_both
+    assert max(in_both) > omitted_fault
+    assert all(faults(reduced_run)[number] == faults(full_run)[number] for number in in_both)
 
 
-def _drawn(seed: int, calm: frozenset[str]) -> dict[str, int]:
+def test_calmed_rates_cause_no_loss_duplication_or_stall() -> None:
+    seed = next(seed for seed in range(100) if _fault_counts(seed, frozenset())["lost"])
+    assert _fault_counts(seed, frozenset(RATES)) == {"lost": 0, "duplicated": 0, "fsync stall": 0}
+
+
+def _fault_counts(seed: int, calm: frozenset[str]) -> dict[str, int]:
     counts = run_schedule(SeededSchedule(LEDGER, seed, calm=calm)).counts
     return {name: counts[name] for name in ("lost", "duplicated", "fsync stall")}

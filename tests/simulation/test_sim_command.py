@@ -1,4 +1,4 @@
-"""`aulario sim`: what it prints, where, and with which exit status."""
+"""The output and exit status of `aulario sim`."""
 
 from __future__ import annotations
 
@@ -26,18 +26,18 @@ def sim(*arguments: str) -> Result:
 
 
 def outcome(result: Result) -> dict[str, Any]:
-    found = json.loads(result.stdout)
-    assert isinstance(found, dict)
-    assert set(found) == {"name", "runs", "failures", "seconds", "details"}
-    return found
+    report = json.loads(result.stdout)
+    assert isinstance(report, dict)
+    assert set(report) == {"name", "runs", "failures", "seconds", "details"}
+    return report
 
 
-def test_a_sound_run_says_what_it_met() -> None:
+def test_passing_run_reports_its_commands_faults_and_coverage() -> None:
     result = sim("--seeds", "3", "-o", "json")
-    found = outcome(result)
-    details = found["details"]
+    report = outcome(result)
+    details = report["details"]
     assert result.exit_code == 0
-    assert (found["name"], found["runs"], found["failures"]) == ("sim", 3 * len(LOADS), [])
+    assert (report["name"], report["runs"], report["failures"]) == ("sim", 3 * len(LOADS), [])
     assert details["jobs"] == 1
     assert details["commit"]
     assert details["commands"] >= 600
@@ -65,8 +65,7 @@ def test_coverage_is_refused_where_it_is_not_collected() -> None:
     assert "--coverage cannot be combined" in result.stderr
 
 
-def test_a_sound_run_for_people_ends_with_no_violation() -> None:
-    """And with the blind spots."""
+def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
     result = sim("--seeds", "2", "--coverage")
     assert result.exit_code == 0
     assert result.stdout.startswith(f"{2 * len(LOADS)} schedules in ")
@@ -76,24 +75,24 @@ def test_a_sound_run_for_people_ends_with_no_violation() -> None:
     assert result.stderr == ""
 
 
-def test_a_violation_is_shrunk_and_tells_how_to_see_it_again() -> None:
+def test_violation_is_shrunk_and_printed_with_a_replay_command() -> None:
     mutant = "going alone without the witness"
-    where = FOUND_AT[mutant]
-    assert isinstance(where, SeededSchedule)
-    at = f"--load {where.load} --seed {where.seed}"
-    result = sim(*at.split(), "--mutant", mutant, "-o", "json")
+    schedule = FOUND_AT[mutant]
+    assert isinstance(schedule, SeededSchedule)
+    options = f"--load {schedule.load} --seed {schedule.seed}"
+    result = sim(*options.split(), "--mutant", mutant, "-o", "json")
     (failure,) = outcome(result)["failures"]
     details = outcome(result)["details"]
     assert result.exit_code == 1
-    assert failure["what"].startswith(f"{where}: I4: ")
-    assert failure["replay"].startswith(f"aulario sim {at} --without ")
+    assert failure["what"].startswith(f"{schedule}: I4: ")
+    assert failure["replay"].startswith(f"aulario sim {options} --without ")
     assert failure["replay"].endswith(f'--trace --mutant "{mutant}"')
     assert details["shrunk"]["to_faults"] < details["shrunk"]["from_faults"]
     assert details["trace"][-1].startswith("VIOLATION I4: ")
     assert "looking for fewer faults" in result.stderr
 
 
-def test_a_failing_directed_schedule_is_shown_as_it_is() -> None:
+def test_failing_directed_schedule_is_printed_with_its_script() -> None:
     result = sim("--seeds", "0", "--mutant", "late promise")
     assert result.exit_code == 1
     assert "VIOLATION directed schedule 'late promise': I6: " in result.stdout
@@ -101,14 +100,14 @@ def test_a_failing_directed_schedule_is_shown_as_it_is() -> None:
     assert 'replay: aulario sim --seeds 0 --mutant "late promise"' in result.stdout
 
 
-def test_mutants_are_listed_with_what_finds_them() -> None:
-    where = FOUND_AT["resumed epoch"]
-    assert isinstance(where, SeededSchedule)
-    seeds = ("--first", str(where.seed), "--seeds", "1")
-    found = outcome(sim("--mutants", "--mutant", "resumed epoch", *seeds, "-o", "json"))
-    (row,) = found["details"]["mutants"]
-    assert (found["name"], found["runs"], found["failures"]) == ("mutants", 1, [])
-    assert (row["mutant"], row["rule"], row["load"]) == ("resumed epoch", "R6", where.load)
+def test_mutants_are_listed_with_the_schedules_that_detect_them() -> None:
+    schedule = FOUND_AT["resumed epoch"]
+    assert isinstance(schedule, SeededSchedule)
+    seeds = ("--first", str(schedule.seed), "--seeds", "1")
+    report = outcome(sim("--mutants", "--mutant", "resumed epoch", *seeds, "-o", "json"))
+    (row,) = report["details"]["mutants"]
+    assert (report["name"], report["runs"], report["failures"]) == ("mutants", 1, [])
+    assert (row["mutant"], row["rule"], row["load"]) == ("resumed epoch", "R6", schedule.load)
     assert "no epoch fence" in row["directed"]
 
 
@@ -123,8 +122,8 @@ def test_a_mutant_that_survives_is_a_failure() -> None:
 
 def test_all_mutants_are_searched_unless_one_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mutant_search, "run_directed", lambda name: [])
-    found = outcome(sim("--mutants", "--seeds", "0", "-o", "json"))
-    assert [row["mutant"] for row in found["details"]["mutants"]] == list(MUTANTS)
+    report = outcome(sim("--mutants", "--seeds", "0", "-o", "json"))
+    assert [row["mutant"] for row in report["details"]["mutants"]] == list(MUTANTS)
 
 
 def test_a_trace_in_json_goes_to_stderr() -> None:
@@ -134,52 +133,52 @@ def test_a_trace_in_json_goes_to_stderr() -> None:
 
 
 @pytest.mark.parametrize("option", [("--without", "1"), ("--calm", "loss"), ("--draw", "2")])
-def test_what_alters_one_schedule_needs_one(option: tuple[str, str]) -> None:
+def test_options_that_alter_a_schedule_require_load_and_seed(option: tuple[str, str]) -> None:
     result = sim(*option)
     assert result.exit_code == 2
     assert "specify --load and --seed" in result.stderr
 
 
 @pytest.mark.parametrize("option", [("--seeds", "5"), ("--first", "3")])
-def test_one_seed_alone_is_no_range_of_seeds(option: tuple[str, str]) -> None:
+def test_seed_cannot_be_combined_with_a_seed_range(option: tuple[str, str]) -> None:
     result = sim("--seed", "3", *option)
     assert result.exit_code == 2
     assert "cannot be combined with --seeds or --first" in result.stderr
 
 
-def test_the_module_is_the_command() -> None:
+def test_running_the_module_equals_running_the_command() -> None:
     arguments = ("--load", "ledger", "--seed", "3", "--jobs", "1", "--trace")
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-m", "ops.lab.sim", *arguments], cwd=REPOSITORY, capture_output=True, text=True, check=True
     )
-    assert done.stdout == sim(*arguments).stdout
+    assert process.stdout == sim(*arguments).stdout
 
 
-MORE_THAN_A_TASK = ("--load", "ledger", "--seeds", str(SEEDS_PER_TASK + 5), "-o", "json")
+MULTI_TASK_OPTIONS = ("--load", "ledger", "--seeds", str(SEEDS_PER_TASK + 5), "-o", "json")
 
 
 @pytest.fixture(scope="module")
-def found_by_one() -> dict[str, Any]:
-    return outcome(sim(*MORE_THAN_A_TASK))
+def single_process_report() -> dict[str, Any]:
+    return outcome(sim(*MULTI_TASK_OPTIONS))
 
 
 @pytest.mark.prove
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
-def test_whatever_way_python_starts_processes_several_find_what_one_does(
-    method: str, found_by_one: dict[str, Any]
+def test_parallel_results_match_with_every_multiprocessing_start_method(
+    method: str, single_process_report: dict[str, Any]
 ) -> None:
-    started = f"import multiprocessing; multiprocessing.set_start_method({method!r}); from ops.cli import cli; cli()"
-    done = subprocess.run(
-        [sys.executable, "-c", started, "sim", "--jobs", "2", *MORE_THAN_A_TASK],
+    script = f"import multiprocessing; multiprocessing.set_start_method({method!r}); from ops.cli import cli; cli()"
+    process = subprocess.run(
+        [sys.executable, "-c", script, "sim", "--jobs", "2", *MULTI_TASK_OPTIONS],
         cwd=REPOSITORY, capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert (done.returncode, done.stderr) == (0, "")
-    several = json.loads(done.stdout)
-    assert (several["runs"], several["failures"]) == (SEEDS_PER_TASK + 5, [])
-    assert several["details"]["counts"] == found_by_one["details"]["counts"]
+    assert (process.returncode, process.stderr) == (0, "")
+    parallel_report = json.loads(process.stdout)
+    assert (parallel_report["runs"], parallel_report["failures"]) == (SEEDS_PER_TASK + 5, [])
+    assert parallel_report["details"]["counts"] == single_process_report["details"]["counts"]
 
 
-def test_the_code_is_named_by_its_commit_or_its_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_revision_is_the_git_commit_or_the_package_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def git(*arguments: str) -> None:
         subprocess.run(["git", "-c", "user.name=n", "-c", "user.email=e", *arguments], cwd=tmp_path, check=True)
 
@@ -188,7 +187,7 @@ def test_the_code_is_named_by_its_commit_or_its_version(tmp_path: Path, monkeypa
     assert code_version.revision() == "aulario 9.9"
     git("init", "-q")
     git("commit", "-q", "--allow-empty", "-m", "first")
-    clean = code_version.revision()
-    assert len(clean) == 12 and int(clean, 16) >= 0
+    clean_revision = code_version.revision()
+    assert len(clean_revision) == 12 and int(clean_revision, 16) >= 0
     (tmp_path / "new").write_text("text")
-    assert code_version.revision() == f"{clean}+changes"
+    assert code_version.revision() == f"{clean_revision}+changes"

@@ -44,5 +44,5 @@ def test_digests_at_the_same_point_are_equal(schedule: Callable[[], object], mon
     monkeypatch.setattr(DataNode, "__init__", initialize_with_digests)
     monkeypatch.setattr(data_node, "interval_us", lambda seq: INTERVAL_US)
     schedule()
-    assert all(len({digest for _, digest in found}) == 1 for found in digests.values())
-    assert sum(len(found) > 1 for found in digests.values()) >= 5, "points that several servers hashed"
+    assert all(len({digest for _, digest in point_digests}) == 1 for point_digests in digests.values())
+    assert sum(len(point_digests) > 1 for point_digests in digests.values()) >= 5, "points that several servers hashed"

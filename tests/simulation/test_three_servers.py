@@ -1,4 +1,4 @@
-"""Three servers keep every promise, too, while one, two or all of them fail at a time."""
+"""Three servers keep the invariants while one, two or all of them fail at a time."""
 
 from __future__ import annotations
 
@@ -13,16 +13,18 @@ from tests.simulation.three_servers import SERVERS, WITHIN_US, Schedule
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_nothing_is_lost_or_doubled(seed: int) -> None:
+def test_no_request_is_lost_or_duplicated_with_three_servers(seed: int) -> None:
     Schedule(seed).run()
 
 
-def test_the_third_server_goes_on_when_two_die_at_once() -> None:
+def test_third_server_keeps_committing_when_two_die_at_once() -> None:
     cluster = FaultyCluster(1, lambda: [Ledger()], LedgerLoad(1), Timing(), FaultProfile().calmed(("loss",)), SERVERS)
     cluster.run_until(cluster.in_sync, WITHIN_US, "three in sync")
-    dead = cluster.active()[0], next(name for name in SERVERS if name not in cluster.active())
-    for name in dead:
+    dead_servers = cluster.active()[0], next(name for name in SERVERS if name not in cluster.active())
+    for name in dead_servers:
         cluster.retire(name)
-    floor = cluster.checker.committed_seq
-    cluster.run_until(lambda: cluster.checker.committed_seq > floor, WITHIN_US, "a commit on the third server alone")
-    assert not {*cluster.active()} & {*dead}
+    seq_before = cluster.checker.committed_seq
+    cluster.run_until(
+        lambda: cluster.checker.committed_seq > seq_before, WITHIN_US, "a commit on the third server alone"
+    )
+    assert not {*cluster.active()} & {*dead_servers}

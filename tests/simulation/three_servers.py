@@ -1,6 +1,6 @@
-"""Schedules of three servers: load, while one, two or all of them fail at a time, then every invariant.
+"""Run three servers under load while one, two or all of them fail, then check every invariant.
 
-The injector of `aulario sim` knows what a pair must survive; here one sound server is enough.
+The fault injector of `aulario sim` is built for two servers. With three, one healthy server is enough.
 """
 
 from __future__ import annotations
@@ -29,11 +29,9 @@ class Schedule:
     """One seed's cluster, its load and its faults."""
 
     def __init__(self, seed: int) -> None:
-        self._draw = random.Random(seed)
+        self._rng = random.Random(seed)
         self._load = LedgerLoad(seed)
-        self.cluster = FaultyCluster(
-            seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.drawn(seed), SERVERS
-        )
+        self.cluster = FaultyCluster(seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.drawn(seed), SERVERS)
         self._faults: Mapping[str, Callable[[str, int], None]] = {
             "crash": self._crash,
             "freeze": self.cluster.pause,
@@ -48,8 +46,8 @@ class Schedule:
         """Raises InvariantViolation, and whatever a production assertion raises."""
         cluster, load = self.cluster, self._load
         for _ in range(FAULTS):
-            cluster.run_for(self._us())
-            self._strike()
+            cluster.run_for(self._random_duration_us())
+            self._inject_fault()
         cluster.run_for(FAULT_US_MAX)
         cluster.heal()
         cluster.run_until(cluster.in_sync, cluster.hung_us + WITHIN_US, "one server leads, with all in sync")
@@ -60,47 +58,47 @@ class Schedule:
         load.check(cluster)
         assert load.commands > 0
 
-    def _us(self) -> int:
-        return self._draw.randint(10_000, FAULT_US_MAX)
+    def _random_duration_us(self) -> int:
+        return self._rng.randint(10_000, FAULT_US_MAX)
 
-    def _strike(self) -> None:
-        """The same fault of one server or more, or else the witness dies."""
-        if self._draw.random() < 0.1:
-            self.cluster.crash_witness(self._us())
+    def _inject_fault(self) -> None:
+        """Apply one kind of fault to one or more servers, or crash the witness."""
+        if self._rng.random() < 0.1:
+            self.cluster.crash_witness(self._random_duration_us())
             return
-        fault = self._faults[self._draw.choice([*self._faults])]
-        for name in self._draw.sample(SERVERS, self._draw.choice((1, 1, 2, 2, 3))):
-            fault(name, self._us())
+        fault = self._faults[self._rng.choice([*self._faults])]
+        for name in self._rng.sample(SERVERS, self._rng.choice((1, 1, 2, 2, 3))):
+            fault(name, self._random_duration_us())
 
-    def _crash(self, name: str, lasts_us: int) -> None:
+    def _crash(self, name: str, duration_us: int) -> None:
         self.cluster.crash(name)
-        self.cluster.after(lasts_us, self.cluster.restart, name)
+        self.cluster.after(duration_us, self.cluster.restart, name)
 
-    def _isolate(self, name: str, lasts_us: int) -> None:
-        others = sorted({*SERVERS, WITNESS} - {name})
-        self.cluster.cut([link for other in others for link in ((name, other), (other, name))], lasts_us)
+    def _isolate(self, name: str, duration_us: int) -> None:
+        peers = sorted({*SERVERS, WITNESS} - {name})
+        self.cluster.cut([link for other in peers for link in ((name, other), (other, name))], duration_us)
 
-    def _cut(self, name: str, lasts_us: int) -> None:
-        """One way."""
-        self.cluster.cut([(name, self._draw.choice(sorted({*SERVERS, WITNESS} - {name})))], lasts_us)
+    def _cut(self, name: str, duration_us: int) -> None:
+        """Cut one link in one direction."""
+        self.cluster.cut([(name, self._rng.choice(sorted({*SERVERS, WITNESS} - {name})))], duration_us)
 
-    def _wipe(self, name: str, lasts_us: int) -> None:
-        """Only the disk of a server that no commit needs."""
+    def _wipe(self, name: str, duration_us: int) -> None:
+        """Wipe a server's disk, but only if the server is not in sync."""
         if self.cluster.nodes[name].member not in self.cluster.register.in_sync:
-            self._crash(name, lasts_us)
+            self._crash(name, duration_us)
             self.cluster.wipe(name)
 
 
 def schedules(count: int, seed: int) -> RunSeriesSummary:
-    """So many, from a seed on."""
+    """Run `count` schedules, starting at `seed`."""
     began_s = time.monotonic()
     failures = []
-    for one in range(seed, seed + count):
+    for schedule_seed in range(seed, seed + count):
         try:
-            Schedule(one).run()
+            Schedule(schedule_seed).run()
         except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
             failures.append(
-                CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, one))
+                CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, schedule_seed))
             )
     return RunSeriesSummary(
         "three_servers", count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed}

@@ -1,4 +1,4 @@
-"""The rules of a chain: what may follow what, and what a write leaves behind."""
+"""Which batch may follow a log's head, and how a write updates the cached state."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_a_batch_of_the_same_epoch_and_time_may_follow() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wrong", "why"),
+    ("invalid_batch", "reason"),
     [
         (batch(first_seq=6), "seq 6 follows seq 4"),
         (batch(first_seq=4), "seq 4 follows seq 4"),
@@ -29,19 +29,19 @@ def test_a_batch_of_the_same_epoch_and_time_may_follow() -> None:
         (batch(ts_us=999), "the timestamp decreases from 1000 to 999 µs"),
     ],
 )
-def test_a_batch_that_cannot_follow_is_told_why(wrong: Batch, why: str) -> None:
-    broken = broken_link(HEAD, wrong)
-    assert broken is not None and why in broken
-    with pytest.raises(AssertionError, match=why):
-        extend(HEAD, [wrong])
+def test_batch_that_breaks_the_chain_is_rejected_with_the_reason(invalid_batch: Batch, reason: str) -> None:
+    problem = broken_link(HEAD, invalid_batch)
+    assert problem is not None and reason in problem
+    with pytest.raises(AssertionError, match=reason):
+        extend(HEAD, [invalid_batch])
 
 
-def test_a_first_batch_follows_nothing() -> None:
+def test_first_batch_must_link_to_the_genesis_hash() -> None:
     assert broken_link(EMPTY, batch(first_seq=1, prev_hash=GENESIS_HASH)) is None
     assert broken_link(EMPTY, batch(first_seq=1)) is not None
 
 
-def test_a_write_changes_what_it_names_and_keeps_the_rest() -> None:
+def test_write_updates_only_the_fields_it_sets() -> None:
     before = CachedLogState(HEAD, 3, {"promised": b"2"})
     after = before.after(LogWrite([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
     assert after == CachedLogState(head_of(batch()), 5, {"promised": b"2", "register": b"r"})

@@ -1,4 +1,4 @@
-"""A canonical batch holds plain data only: what `decode_batch` reads for speed, a verification refuses."""
+"""A canonical batch holds only plain data. `decode_batch` skips this check for speed; verification applies it."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_plain_data_is_canonical(body: Any) -> None:
     ],
     ids=repr,
 )  # fmt: skip
-def test_anything_else_in_a_body_is_not(body: Any) -> None:
+def test_body_with_a_float_map_or_extension_is_not_canonical(body: Any) -> None:
     batch = decode_batch(with_body(msgpack.packb(body)))
     assert not is_canonical(batch)
 
@@ -49,7 +49,7 @@ def test_anything_else_in_a_body_is_not(body: Any) -> None:
     ],
     ids=bytes.hex,
 )
-def test_a_longer_form_of_the_same_is_not(packed: bytes) -> None:
+def test_non_minimal_encoding_is_not_canonical(packed: bytes) -> None:
     assert not is_canonical(decode_batch(with_body(packed)))
 
 
@@ -57,18 +57,18 @@ def test_a_longer_form_of_the_same_is_not(packed: bytes) -> None:
     ("field", "value"),
     [("version", 1.0), ("version", True), ("version", "1"), ("actor", b"x"), ("actor", None), ("request_id", 1)],
 )
-def test_a_field_of_another_type_is_not(field: str, value: Any) -> None:
+def test_entry_field_of_the_wrong_type_is_not_canonical(field: str, value: Any) -> None:
     entry = LogEntry(0, "ledger", "Credited", 1, "client", "x", None)._replace(**{field: value})
     assert not is_canonical(decode_batch(encode_batch(1, 1, GENESIS_HASH, 5, [entry]).data))
 
 
-def test_a_map_with_anything_in_it_is_not_even_read() -> None:
+def test_non_empty_map_fails_to_decode() -> None:
     with pytest.raises(RemoteProtocolError):
         decode_batch(with_body(msgpack.packb({"a": 1})))
 
 
-def test_depth_does_not_stop_the_check() -> None:
-    deep = decode_batch(with_body(b"\x91" * 400 + b"\xc0"))
-    assert is_canonical(deep)
-    deep = decode_batch(with_body(b"\x91" * 400 + msgpack.packb(0.5)))
-    assert not is_canonical(deep)
+def test_canonical_check_handles_deeply_nested_bodies() -> None:
+    nested_batch = decode_batch(with_body(b"\x91" * 400 + b"\xc0"))
+    assert is_canonical(nested_batch)
+    nested_batch = decode_batch(with_body(b"\x91" * 400 + msgpack.packb(0.5)))
+    assert not is_canonical(nested_batch)

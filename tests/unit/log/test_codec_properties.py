@@ -1,4 +1,4 @@
-"""The codec: one history is one sequence of bytes, and no bytes can surprise a reader."""
+"""The batch encoding is deterministic, and malformed bytes raise only RemoteProtocolError."""
 
 from contextlib import suppress
 from typing import Any
@@ -35,40 +35,40 @@ def with_lists(body: Any) -> Any:
 
 
 @given(batches())
-def test_a_batch_is_read_as_it_was_written(batch: Batch) -> None:
+def test_batch_round_trips(batch: Batch) -> None:
     assert decode_batch(batch.data) == batch
     assert batch.last_seq - batch.first_seq + 1 == len(batch.entries)
 
 
 @given(batches())
-def test_what_was_encoded_is_canonical_and_lists_are_tuples(batch: Batch) -> None:
+def test_encoding_is_canonical_and_the_same_for_lists_and_tuples(batch: Batch) -> None:
     assert is_canonical(batch)
-    loose = [entry._replace(body=with_lists(entry.body)) for entry in batch.entries]
-    assert encode_batch(batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, loose).data == batch.data
+    list_entries = [entry._replace(body=with_lists(entry.body)) for entry in batch.entries]
+    assert encode_batch(batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, list_entries).data == batch.data
 
 
 @given(batches(), st.data())
-def test_changed_bytes_never_keep_the_hash(batch: Batch, data: st.DataObject) -> None:
-    at = data.draw(st.integers(0, len(batch.data) - 1))
-    changed = bytearray(batch.data)
-    changed[at] ^= data.draw(st.integers(1, 255))
+def test_changing_a_byte_changes_the_hash_or_fails_to_decode(batch: Batch, data: st.DataObject) -> None:
+    position = data.draw(st.integers(0, len(batch.data) - 1))
+    mutated_bytes = bytearray(batch.data)
+    mutated_bytes[position] ^= data.draw(st.integers(1, 255))
     try:
-        read = decode_batch(bytes(changed))
+        decoded = decode_batch(bytes(mutated_bytes))
     except RemoteProtocolError:
         return
-    assert read.hash != batch.hash
-    assert read[:5] != batch[:5] or not is_canonical(read)
+    assert decoded.hash != batch.hash
+    assert decoded[:5] != batch[:5] or not is_canonical(decoded)
 
 
 @given(batches(), st.data())
-def test_cut_bytes_are_refused(batch: Batch, data: st.DataObject) -> None:
-    kept = data.draw(st.integers(0, len(batch.data) - 1))
+def test_truncated_batch_is_rejected(batch: Batch, data: st.DataObject) -> None:
+    length = data.draw(st.integers(0, len(batch.data) - 1))
     with pytest.raises(RemoteProtocolError):
-        decode_batch(batch.data[:kept])
+        decode_batch(batch.data[:length])
 
 
 @given(st.binary(max_size=200))
-def test_random_bytes_are_refused_and_nothing_else(data: bytes) -> None:
+def test_random_bytes_decode_or_raise_a_protocol_error(data: bytes) -> None:
     try:
         batch = decode_batch(data)
     except RemoteProtocolError:
@@ -78,7 +78,7 @@ def test_random_bytes_are_refused_and_nothing_else(data: bytes) -> None:
 
 @given(batches(), st.data())
 def test_a_mutated_structure_raises_nothing_but_a_protocol_error(batch: Batch, data: st.DataObject) -> None:
-    """Mutations near the front meet the header checks, which random bytes hardly reach."""
+    """Mutations near the start exercise the header checks, which random bytes rarely reach."""
     mutated = bytearray(batch.data)
     for _ in range(data.draw(st.integers(1, 4))):
         mutated[data.draw(st.integers(0, min(60, len(mutated) - 1)))] = data.draw(st.integers(0, 255))

@@ -1,4 +1,4 @@
-"""Who holds a data directory, asked from outside."""
+"""Finding the process that holds a data directory's lock."""
 
 from __future__ import annotations
 
@@ -14,17 +14,20 @@ import pytest
 from es.log.directory_lock import LOCK_FILE, DirectoryLock, holder_of, is_free
 
 ROOT = Path(__file__).parents[3]
-HOLDS = (
+LOCKING_SCRIPT = (
     "import sys; from pathlib import Path; from es.log.directory_lock import DirectoryLock; "
     "lock = DirectoryLock(Path(sys.argv[1])); print(flush=True); input()"
 )
 
 
 @contextmanager
-def held(directory: Path, *words: str) -> Iterator[int]:
-    """The id of another process that holds the directory meanwhile; `words` end its command line."""
+def held(directory: Path, *arguments: str) -> Iterator[int]:
+    """Lock the directory from another process and yield its pid. `arguments` are appended to its command line."""
     with subprocess.Popen(
-        [sys.executable, "-c", HOLDS, str(directory), *words], cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        [sys.executable, "-c", LOCKING_SCRIPT, str(directory), *arguments],
+        cwd=ROOT,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
     ) as holder:
         assert holder.stdout is not None
         holder.stdout.readline()
@@ -32,7 +35,7 @@ def held(directory: Path, *words: str) -> Iterator[int]:
         holder.kill()
 
 
-def test_the_holder_is_named_while_it_lives(tmp_path: Path) -> None:
+def test_lock_holder_is_reported_only_while_it_runs(tmp_path: Path) -> None:
     assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True), "nobody ever held it"
     with held(tmp_path) as pid:
         assert (holder_of(tmp_path), is_free(tmp_path)) == (pid, False)
@@ -40,7 +43,7 @@ def test_the_holder_is_named_while_it_lives(tmp_path: Path) -> None:
     assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
 
 
-def test_a_process_that_merely_has_the_id_is_not_the_holder(tmp_path: Path) -> None:
+def test_live_pid_in_an_unlocked_lock_file_is_not_a_holder(tmp_path: Path) -> None:
     (tmp_path / LOCK_FILE).write_text(f"{os.getpid()}\n")
     assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
     lock = DirectoryLock(tmp_path)
@@ -49,8 +52,10 @@ def test_a_process_that_merely_has_the_id_is_not_the_holder(tmp_path: Path) -> N
     assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
 
 
-def test_a_holder_that_cannot_be_asked_may_hold_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Another user's: nobody else sees which files it has open."""
+def test_directory_is_not_free_if_its_possible_holder_cannot_be_inspected(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The open files of another user's process cannot be listed."""
 
     def refuse(_path: str) -> list[str]:
         raise PermissionError

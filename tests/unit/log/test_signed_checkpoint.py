@@ -1,4 +1,4 @@
-"""Signed checkpoints: one encoding, signatures that hold for one thing, and what a log contradicts."""
+"""Signed checkpoints: their encoding, their signatures, and conflicts with a log."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from es.log.signed_checkpoint import (
 )
 
 SEED, OTHER_SEED = bytes(range(32)), bytes(32)
-OWN = NodeIdentity("c", "a", "a1")
+IDENTITY = NodeIdentity("c", "a", "a1")
 NAMES = st.text(min_size=1, max_size=NAME_CHARS_MAX)
 NUMBERS = st.integers(0, (1 << 63) - 1)
 HASHES = st.binary(min_size=32, max_size=32)
@@ -40,7 +40,7 @@ SIGNED = st.builds(SignedCheckpoint, CHECKPOINTS, st.binary(min_size=SIGNATURE_B
 
 
 def chain(*sizes: int, mark: str = "") -> list[Batch]:
-    """Batches of so many events; another mark makes another history."""
+    """Return batches with these numbers of events. A different `mark` gives a different history."""
     batches: list[Batch] = []
     head = EMPTY
     for size in sizes:
@@ -50,41 +50,43 @@ def chain(*sizes: int, mark: str = "") -> list[Batch]:
     return batches
 
 
-def log_of(batches: Sequence[Batch], identity: NodeIdentity = OWN) -> MemoryLog:
+def log_of(batches: Sequence[Batch], identity: NodeIdentity = IDENTITY) -> MemoryLog:
     log = MemoryLog(identity)
     log.write(LogWrite(batches))
     return log
 
 
 @given(SIGNED)
-def test_what_is_encoded_is_decoded_and_stays_within_its_bound(signed: SignedCheckpoint) -> None:
+def test_checkpoint_round_trips_within_its_size_limit(signed: SignedCheckpoint) -> None:
     encoded = encode(signed)
     assert decode(encoded) == signed
     assert len(encoded) <= CHECKPOINT_BYTES_MAX
 
 
 @given(SIGNED, st.data())
-def test_changed_bytes_are_another_checkpoint_or_refused_by_name(signed: SignedCheckpoint, data: st.DataObject) -> None:
+def test_mutated_checkpoint_round_trips_or_raises_a_protocol_error(
+    signed: SignedCheckpoint, data: st.DataObject
+) -> None:
     encoded = bytearray(encode(signed))
     encoded[data.draw(st.integers(0, len(encoded) - 1))] = data.draw(st.integers(0, 255))
     try:
-        read = decode(bytes(encoded))
+        decoded = decode(bytes(encoded))
     except RemoteProtocolError:
         return
-    assert encode(read) == encoded
+    assert encode(decoded) == encoded
 
 
 @given(SIGNED)
-def test_another_encoding_of_the_same_is_refused(signed: SignedCheckpoint) -> None:
+def test_non_minimal_checkpoint_encoding_is_rejected(signed: SignedCheckpoint) -> None:
     data, signature = msgpack.unpackb(encode(signed))
-    longer = b"\x92\xc6" + len(data).to_bytes(4, "big") + data + msgpack.packb(signature)
-    assert msgpack.unpackb(longer) == [data, signature]
+    padded_encoding = b"\x92\xc6" + len(data).to_bytes(4, "big") + data + msgpack.packb(signature)
+    assert msgpack.unpackb(padded_encoding) == [data, signature]
     with pytest.raises(RemoteProtocolError):
-        decode(longer)
+        decode(padded_encoding)
 
 
 @given(st.binary(max_size=2 * CHECKPOINT_BYTES_MAX))
-def test_random_bytes_are_refused_by_name(data: bytes) -> None:
+def test_random_bytes_are_rejected_as_a_checkpoint(data: bytes) -> None:
     with pytest.raises(RemoteProtocolError):
         decode(data)
 
@@ -95,61 +97,65 @@ def test_random_bytes_are_refused_by_name(data: bytes) -> None:
      {"ts_us": 1 << 63}, {"cluster_id": 7}, {"seq": SEQ_MAX + 1}, {"seq": 1 << 62}, {"epoch": EPOCH_MAX + 1}],
 )  # fmt: skip
 def test_a_field_outside_its_limits_is_refused(change: dict[str, object]) -> None:
-    sound = checkpoint_at(OWN, head_of(chain(2)[-1]))
+    valid_checkpoint = checkpoint_at(IDENTITY, head_of(chain(2)[-1]))
     with pytest.raises(RemoteProtocolError):
-        decode(encode(SignedCheckpoint(sound._replace(**change), bytes(SIGNATURE_BYTES))))  # type: ignore[arg-type]
+        decode(encode(SignedCheckpoint(valid_checkpoint._replace(**change), bytes(SIGNATURE_BYTES))))  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
     "fields", [[], [b"", bytes(64)], [msgpack.packb([2, *range(7)]), bytes(64)], ["text", bytes(64)], [b"\xc0", None]]
 )
-def test_another_shape_is_refused(fields: list[object]) -> None:
+def test_checkpoint_with_the_wrong_structure_is_rejected(fields: list[object]) -> None:
     with pytest.raises(RemoteProtocolError):
         decode(msgpack.packb(fields))
 
 
-def test_a_signature_holds_for_every_field_and_for_its_key_alone() -> None:
-    checkpoint = checkpoint_at(OWN, head_of(chain(2)[-1]))
+def test_signature_covers_every_field_and_verifies_only_with_its_key() -> None:
+    checkpoint = checkpoint_at(IDENTITY, head_of(chain(2)[-1]))
     signed = sign(SEED, checkpoint)
     keys = [public_key(OTHER_SEED), public_key(SEED)]
     assert is_signed_by(signed, keys)
     assert not is_signed_by(signed, keys[:1])
     assert not is_signed_by(signed, [])
     assert not is_signed_by(signed, [b"no key"])
-    others = Checkpoint("d", "b", "a2", 2, 3, bytes(32), 9)
-    for name, value in zip(Checkpoint._fields, others, strict=True):
+    other_values = Checkpoint("d", "b", "a2", 2, 3, bytes(32), 9)
+    for name, value in zip(Checkpoint._fields, other_values, strict=True):
         assert not is_signed_by(signed._replace(checkpoint=checkpoint._replace(**{name: value})), keys), name  # type: ignore[arg-type]
 
 
-def test_a_log_agrees_with_every_batch_end_it_had() -> None:
+def test_log_agrees_with_a_checkpoint_at_any_batch_end() -> None:
     batches = chain(2, 1, 3)
     for batch in batches:
-        checkpoint = checkpoint_at(OWN, head_of(batch))
+        checkpoint = checkpoint_at(IDENTITY, head_of(batch))
         assert contradiction(log_of(batches), checkpoint) is None
         assert contradiction(log_of(batches), checkpoint._replace(node="b", incarnation="b1")) is None
 
 
-def test_a_log_that_ends_before_what_its_directory_signed_is_cut_or_rolled_back() -> None:
+def test_log_shorter_than_its_own_checkpoint_is_reported_as_truncated() -> None:
     batches = chain(2, 1, 3)
-    checkpoint = checkpoint_at(OWN, head_of(batches[-1]))
-    shorter = log_of(batches[:2])
-    assert contradiction(shorter, checkpoint) == (
+    checkpoint = checkpoint_at(IDENTITY, head_of(batches[-1]))
+    truncated_log = log_of(batches[:2])
+    assert contradiction(truncated_log, checkpoint) == (
         "the log ends at seq 3, but server a had signed seq 6: the log was truncated or the node was rolled back"
     )
-    assert contradiction(shorter, checkpoint._replace(incarnation="a2")) is None, "another directory need not have it"
-    assert contradiction(shorter, checkpoint._replace(node="b")) is None, "nor need another node"
+    assert contradiction(truncated_log, checkpoint._replace(incarnation="a2")) is None, "a new disk may lag"
+    assert contradiction(truncated_log, checkpoint._replace(node="b")) is None, "another node may lag"
 
 
 @pytest.mark.parametrize("node", ["a", "b"])
-def test_another_history_contradicts_whoever_signed(node: str) -> None:
-    checkpoint = checkpoint_at(OWN, head_of(chain(2, 1)[-1]))._replace(node=node)
-    said = contradiction(log_of(chain(2, 1, 3, mark="forged")), checkpoint)
-    assert said is not None and said.startswith("the log's hash at seq 3 is ") and f"server {node} had signed" in said
-    said = contradiction(log_of(chain(1, 4)), checkpoint)
-    assert said is not None and "as the end of a batch, but the log's batch there goes from 2 to 5" in said
+def test_diverged_log_contradicts_a_checkpoint_of_any_server(node: str) -> None:
+    checkpoint = checkpoint_at(IDENTITY, head_of(chain(2, 1)[-1]))._replace(node=node)
+    message = contradiction(log_of(chain(2, 1, 3, mark="forged")), checkpoint)
+    assert (
+        message is not None
+        and message.startswith("the log's hash at seq 3 is ")
+        and f"server {node} had signed" in message
+    )
+    message = contradiction(log_of(chain(1, 4)), checkpoint)
+    assert message is not None and "as the end of a batch, but the log's batch there goes from 2 to 5" in message
 
 
-def test_a_checkpoint_of_another_cluster_is_none_of_this_log() -> None:
+def test_checkpoint_of_another_cluster_contradicts_the_log() -> None:
     batches = chain(2)
-    said = contradiction(log_of(batches), checkpoint_at(OWN, head_of(batches[-1]))._replace(cluster_id="d"))
-    assert said == "the checkpoint was signed by server a of cluster 'd', but the log belongs to cluster 'c'"
+    message = contradiction(log_of(batches), checkpoint_at(IDENTITY, head_of(batches[-1]))._replace(cluster_id="d"))
+    assert message == "the checkpoint was signed by server a of cluster 'd', but the log belongs to cluster 'c'"

@@ -58,11 +58,11 @@ class DatedHistory:
         return self
 
     def do(self, command):
-        known = len(self.driver.batches)
+        batch_count = len(self.driver.batches)
         decision = self.driver.decide(command)
         if isinstance(command, Reserve) and self.random.random() < 0.9:
             self.driver.do(Answer(command.transaction_id, command.faculty_id, accept=True))
-        for batch in self.driver.batches[known:]:
+        for batch in self.driver.batches[batch_count:]:
             self.history.apply(batch)
             if batch.entries[-1].type == "Corrected":
                 self.corrections.append(batch.last_seq)
@@ -88,9 +88,19 @@ class DatedHistory:
         choice = self.random.choice
         hours = choice([*HOURS, *HOURS, ()])
         weeks = choice([0, 0, choice(WEEKS)]) if hours else 0
-        fit = Requirements(choice([0, 25, 35]), (), (), hours, "", weeks, choice([(), (), ("BIOL 3560 B",)]))
+        requirements = Requirements(choice([0, 25, 35]), (), (), hours, "", weeks, choice([(), (), ("BIOL 3560 B",)]))
         counts = choice([(1, 0), (1, 0), (1, 0), (2, 0), (1, 1), (0, 1)])
-        return Reserve(self.new_id(), choice([1, 2]), "F", 1, "P", TERM, *counts, False, None if fit == ANY else fit)
+        return Reserve(
+            self.new_id(),
+            choice([1, 2]),
+            "F",
+            1,
+            "P",
+            TERM,
+            *counts,
+            False,
+            None if requirements == ANY else requirements,
+        )
 
     def _dates(self):
         choice, command = self.random.choice, SetTermDates(self.new_id(), TERM, OPERATOR)
@@ -125,13 +135,13 @@ class DatedHistory:
     def _move(self):
         choice, changes = self.random.choice, []
         for section in self.random.choices(self.sections(), k=choice([1, 1, 2])):
-            room = choice([*(one.room for one in section.placements), *([""] if section.revisions else [])])
+            room = choice([*(placement.room for placement in section.placements), *([""] if section.revisions else [])])
             period = choice([Period(), Period(), self._period()])
             to = choice([None, "", choice(IDS), choice(IDS), choice(IDS)])
             changes.append(PlacementChange(section.faculty_id, section.transaction_id, room, to, *period))
         command = self._correction(changes=tuple(changes))
-        is_own = len(changes) == 1 and choice([True, False])
-        return command._replace(actor=f"faculty:{changes[0].faculty_id}") if is_own else command
+        is_by_faculty = len(changes) == 1 and choice([True, False])
+        return command._replace(actor=f"faculty:{changes[0].faculty_id}") if is_by_faculty else command
 
     def _amend(self):
         choice = self.random.choice
@@ -143,8 +153,8 @@ class DatedHistory:
             for section in self.random.choices(self.sections(), k=choice([1, 1, 2]))
         ]  # fmt: skip
         command = self._correction(at=None, amendments=tuple(amendments))
-        is_own = len(amendments) == 1 and choice([True, False])
-        return command._replace(actor=f"faculty:{amendments[0].faculty_id}") if is_own else command
+        is_by_faculty = len(amendments) == 1 and choice([True, False])
+        return command._replace(actor=f"faculty:{amendments[0].faculty_id}") if is_by_faculty else command
 
     def _undo(self):
         seq = self.random.choice(self.corrections or [0])
@@ -158,5 +168,5 @@ class DatedHistory:
         return Release(section.transaction_id, section.faculty_id, OPERATOR, "canceled")
 
     def _relist(self):
-        missing = self.random.choice(["A3", "B2", "A1+A2", None])
-        return OpenTerm(self.new_id(), TERM, tuple(room for room in ROOMS if room.id != missing), OPERATOR)
+        removed_room = self.random.choice(["A3", "B2", "A1+A2", None])
+        return OpenTerm(self.new_id(), TERM, tuple(room for room in ROOMS if room.id != removed_room), OPERATOR)

@@ -1,4 +1,4 @@
-"""A kernel in thirty lines: decides, writes batches, folds. No replication, everything commits at once."""
+"""A minimal kernel that decides commands, writes batches and applies them, without replication."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ START = kernel.EpochStarted("a", ("a", "b"), "start", silence_ms=0, promote_ms=0
 
 
 class Driver:
-    """One machine and its log. `now_us` is the log's clock and moves only when told."""
+    """One state machine and its log. The test advances the log's clock, `now_us`."""
 
     def __init__(self, machine: RoomsMachine, now_us: int = 1_000_000) -> None:
         self.machine = machine
@@ -23,7 +23,7 @@ class Driver:
         self.batches: list[Batch] = []
 
     def do(self, command: Any, *, expire_first: bool = True) -> Any:
-        """Decide `command`, commit what it causes, give its answer."""
+        """Decide `command`, commit its events and return its answer."""
         return self.decide(command, expire_first=expire_first).answer
 
     def decide(self, command: Any, *, expire_first: bool = True) -> Decision:
@@ -40,31 +40,31 @@ class Driver:
             self._commit([(self.machine.name, event) for event in due])
 
     def begin_epoch(self, started: kernel.EpochStarted = START) -> None:
-        """Commit that an epoch begins, as every log of a cluster begins."""
+        """Commit an EpochStarted event, with which every cluster's log begins."""
         self._commit([(kernel.APPLICATION, kernel.record(started))])
 
     def extend(self, by_us: int) -> None:
-        """Commit that the servers were away."""
+        """Commit an outage that extends all deadlines by `by_us`."""
         self._commit([(kernel.APPLICATION, kernel.record(kernel.OutageExtended(by_us)))])
 
     def commit(self, application: str, event: Event) -> None:
         """Commit an event that no command caused."""
         self._commit([(application, event)])
 
-    def _commit(self, caused: list[tuple[str, Event]]) -> None:
-        entries = [LogEntry(offset, application, *event) for offset, (application, event) in enumerate(caused)]
+    def _commit(self, events: list[tuple[str, Event]]) -> None:
+        entries = [LogEntry(offset, application, *event) for offset, (application, event) in enumerate(events)]
         first_seq = self.batches[-1].last_seq + 1 if self.batches else 1
-        previous = self.batches[-1].hash if self.batches else GENESIS_HASH
-        batch = encode_batch(1, first_seq, previous, self.now_us, entries)
+        previous_hash = self.batches[-1].hash if self.batches else GENESIS_HASH
+        batch = encode_batch(1, first_seq, previous_hash, self.now_us, entries)
         self.batches.append(decode_batch(batch.data))
         fold(self.machine, batch)
 
     def events(self, *types: str) -> list[LogEntry]:
-        """Entries of these types, or all."""
+        """Return the log entries of these types, or all entries."""
         return [entry for batch in self.batches for entry in batch.entries if not types or entry.type in types]
 
-    def reserve(self, transaction_id: str, classrooms: int, labs: int, **other: Any) -> Any:
-        return self.do(request(transaction_id, classrooms, labs, **other))
+    def reserve(self, transaction_id: str, classrooms: int, labs: int, **fields: Any) -> Any:
+        return self.do(request(transaction_id, classrooms, labs, **fields))
 
     def accept(self, transaction_id: str, faculty_id: int | None = 1) -> Result:
         result = self.do(Answer(transaction_id, faculty_id, accept=True))
@@ -76,14 +76,14 @@ class Driver:
         assert isinstance(result, Result)
         return result
 
-    def allocate(self, transaction_id: str, classrooms: int, labs: int, **other: Any) -> Result:
-        """Both steps."""
-        assert isinstance(self.reserve(transaction_id, classrooms, labs, **other), Proposal)
-        return self.accept(transaction_id, other.get("faculty_id", 1))
+    def allocate(self, transaction_id: str, classrooms: int, labs: int, **fields: Any) -> Result:
+        """Reserve rooms and accept the proposal."""
+        assert isinstance(self.reserve(transaction_id, classrooms, labs, **fields), Proposal)
+        return self.accept(transaction_id, fields.get("faculty_id", 1))
 
 
 def fold(machine: RoomsMachine, batch: Batch) -> None:
-    """What every node does with a batch."""
+    """Apply a batch to the machine, as every node does."""
     for entry in batch.entries:
         if entry.application == kernel.APPLICATION:
             event = kernel.read(entry)
@@ -94,16 +94,16 @@ def fold(machine: RoomsMachine, batch: Batch) -> None:
 
 
 def replays(machine: RoomsMachine, batches: list[Batch]) -> Iterator[RoomsMachine]:
-    """A fresh machine after each batch, folded from the bytes alone."""
-    other = machine.fresh()
+    """Replay the encoded batches on a new machine, and yield it after each batch."""
+    replayed_machine = machine.fresh()
     for batch in batches:
-        fold(other, decode_batch(batch.data))
-        yield other
+        fold(replayed_machine, decode_batch(batch.data))
+        yield replayed_machine
 
 
-def request(transaction_id: str, classrooms: int, labs: int, **other: Any) -> Reserve:
+def request(transaction_id: str, classrooms: int, labs: int, **fields: Any) -> Reserve:
     values: dict[str, Any] = {
         "faculty_id": 1, "faculty": "Ingeniería", "program_id": 1, "program": "Sistemas", "term": "2025-2",
         "partial": False,
-    } | other  # fmt: skip
+    } | fields  # fmt: skip
     return Reserve(transaction_id=transaction_id, classrooms=classrooms, labs=labs, **values)

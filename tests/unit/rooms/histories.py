@@ -1,4 +1,4 @@
-"""Random histories that are likely to meet every rule: few ids, few rooms, time that jumps to deadlines."""
+"""Random histories that exercise every rule: few ids, few rooms, and time that jumps to deadlines."""
 
 from __future__ import annotations
 
@@ -63,8 +63,7 @@ def machine() -> RoomsMachine:
 
 
 def play(steps: list[Any]) -> Driver:
-    """A driver that has lived through `steps`. Expiries come first in every other batch only, so that late
-    answers are decided too."""
+    """Run `steps` on a new driver. Expiries precede only every other command, so that some answers arrive late."""
     driver = Driver(machine())
     for number, step in enumerate(steps):
         match step:

@@ -1,4 +1,4 @@
-"""One test, or more, for each requirement of the allocation application, named after it."""
+"""Tests of the allocation requirements in tests/requirements.md. Each name starts with the requirement's number."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ def driver() -> Driver:
     return Driver(RoomsMachine(default_catalog()))
 
 
-def small(classrooms: int, labs: int, **limits: int) -> Driver:
+def small_driver(classrooms: int, labs: int, **limits: int) -> Driver:
     rooms = [Room(f"C{n}", "classroom", "B1", 30) for n in range(classrooms)]
     rooms += [Room(f"L{n}", "lab", "B1", 20) for n in range(labs)]
     return Driver(RoomsMachine(Catalog.of(rooms), bounds=Quotas(**limits)))
 
 
-def free(driver: Driver, term: str = "2025-2") -> tuple[int, int]:
+def free_counts(driver: Driver, term: str = "2025-2") -> tuple[int, int]:
     rooms = driver.machine.inventory.terms[term]
     return rooms.classrooms().free, rooms.labs().free
 
@@ -41,24 +41,24 @@ def free(driver: Driver, term: str = "2025-2") -> tuple[int, int]:
 def test_a01_a_fresh_term_holds_380_classrooms_and_60_labs(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     driver.reject("t1")
-    assert free(driver) == (380, 60)
+    assert free_counts(driver) == (380, 60)
 
 
 def test_a01_terms_are_independent(driver: Driver) -> None:
     first = driver.allocate("t1", 7, 2)
     second = driver.allocate("t2", 7, 2, term="2026-1")
     assert first.classrooms == second.classrooms
-    assert free(driver, "2025-2") == free(driver, "2026-1") == (373, 58)
+    assert free_counts(driver, "2025-2") == free_counts(driver, "2026-1") == (373, 58)
 
 
 def test_a01_a_term_keeps_the_catalog_it_opened_with() -> None:
-    driver = small(5, 1)
+    driver = small_driver(5, 1)
     driver.reserve("t1", 1, 0)
     driver.machine.settings = RoomsMachine(default_catalog()).settings
     driver.reserve("t2", 1, 0)
     driver.reserve("t3", 1, 0, term="2026-1")
-    assert free(driver) == (3, 1)
-    assert free(driver, "2026-1") == (379, 60)
+    assert free_counts(driver) == (3, 1)
+    assert free_counts(driver, "2026-1") == (379, 60)
     assert len(driver.events("CatalogAdopted")) == 2
 
 
@@ -76,45 +76,45 @@ def test_a07_a_proposal_names_the_rooms_it_holds(driver: Driver) -> None:
     assert len(set(proposal.labs)) == 2
     assert proposal.mobile == ()
     assert proposal.deadline_us == driver.now_us + 5 * SECOND_US
-    assert free(driver) == (373, 58)
+    assert free_counts(driver) == (373, 58)
 
 
 def test_a07_missing_labs_become_mobile_labs(driver: Driver) -> None:
     driver.allocate("t1", 0, 59)
     proposal = driver.reserve("t2", 2, 3)
     assert (len(proposal.classrooms), len(proposal.labs), len(proposal.mobile)) == (2, 1, 2)
-    assert free(driver) == (376, 0)
+    assert free_counts(driver) == (376, 0)
     assert driver.machine.inventory.terms["2025-2"].classrooms() == OccupancyCounts(376, 4, 0, 2)
 
 
-def test_a07_a_mobile_lab_given_back_is_a_classroom_again(driver: Driver) -> None:
+def test_a07_rejected_mobile_lab_is_a_free_classroom_again(driver: Driver) -> None:
     driver.reserve("t1", 0, 61)
     driver.reject("t1")
     term = driver.machine.inventory.terms["2025-2"]
     assert (term.classrooms(), term.labs()) == (OccupancyCounts(380, 0, 0, 0), OccupancyCounts(60, 0, 0, 0))
 
 
-def test_a07_exactly_all_labs_need_no_mobile_lab(driver: Driver) -> None:
+def test_a07_request_for_exactly_all_labs_needs_no_mobile_lab(driver: Driver) -> None:
     result = driver.allocate("t1", 0, 60)
     assert (result.status, len(result.labs), result.mobile) == ("ACCEPTED", 60, ())
 
 
-def test_a07_what_cannot_be_met_whole_is_denied_and_holds_nothing() -> None:
-    driver = small(3, 1)
+def test_a07_request_that_cannot_be_met_in_full_is_denied_and_holds_nothing() -> None:
+    driver = small_driver(3, 1)
     result = driver.reserve("t1", 3, 2)
     assert (result.status, result.code) == ("DENIED", "NOT_ENOUGH_ROOMS")
-    assert free(driver) == (3, 1)
+    assert free_counts(driver) == (3, 1)
 
 
-def test_a07_a_partial_proposal_gives_what_there_is() -> None:
-    driver = small(3, 1)
+def test_a07_partial_proposal_offers_the_available_rooms() -> None:
+    driver = small_driver(3, 1)
     proposal = driver.reserve("t1", 3, 4, partial=True)
     assert (len(proposal.classrooms), len(proposal.labs), len(proposal.mobile)) == (3, 1, 0)
     assert driver.accept("t1").status == "ACCEPTED"
 
 
-def test_a07_a_partial_proposal_of_nothing_is_a_denial() -> None:
-    driver = small(1, 0)
+def test_a07_partial_request_is_denied_if_no_room_is_free() -> None:
+    driver = small_driver(1, 0)
     driver.allocate("t1", 1, 0)
     assert driver.reserve("t2", 1, 1, partial=True).status == "DENIED"
 
@@ -126,7 +126,7 @@ def test_a08_accept_confirms_and_reject_frees(driver: Driver) -> None:
     driver.reserve("t2", 7, 2)
     result = driver.reject("t2")
     assert (result.status, result.code, result.classrooms) == ("CANCELED", "REJECTED", ())
-    assert free(driver) == (373, 58)
+    assert free_counts(driver) == (373, 58)
 
 
 def test_a09_a_hold_expires_at_its_deadline_as_an_event(driver: Driver) -> None:
@@ -138,12 +138,12 @@ def test_a09_a_hold_expires_at_its_deadline_as_an_event(driver: Driver) -> None:
     driver.expire()
     [expired] = driver.events("Expired")
     assert (expired.actor, expired.request_id) == ("es", "t1")
-    assert free(driver) == (380, 60)
+    assert free_counts(driver) == (380, 60)
     assert driver.machine.next_deadline() is None
     assert (driver.accept("t1").status, driver.accept("t1").code) == ("CANCELED", "ACK_TIMEOUT")
 
 
-def test_a09_due_changes_nothing_and_obeys_its_bound(driver: Driver) -> None:
+def test_a09_due_returns_a_limited_number_of_expiries_without_side_effects(driver: Driver) -> None:
     for number in range(5):
         driver.reserve(f"t{number}", 1, 0)
         driver.now_us += 1
@@ -165,10 +165,10 @@ def test_a09_an_answer_at_the_deadline_is_too_late_before_the_expiry_is_processe
     assert isinstance(decision, Accepted)
     assert (decision.answer.status, decision.answer.code) == ("CANCELED", "ACK_TIMEOUT")
     assert [entry.type for entry in driver.events("Expired", "Confirmed", "Rejected")] == ["Expired"]
-    assert free(driver) == (380, 60)
+    assert free_counts(driver) == (380, 60)
 
 
-def test_a09_one_microsecond_before_the_deadline_is_in_time(driver: Driver) -> None:
+def test_a09_answer_one_microsecond_before_the_deadline_is_accepted(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     driver.now_us += 5 * SECOND_US - 1
     assert driver.accept("t1").status == "ACCEPTED"
@@ -179,15 +179,15 @@ def test_a09_a_repeated_request_at_the_deadline_finds_the_hold_expired(driver: D
     driver.now_us += 5 * SECOND_US
     decision = driver.decide(request("t1", 7, 2), expire_first=False)
     assert decision.answer.code == "ACK_TIMEOUT"
-    assert free(driver) == (380, 60)
+    assert free_counts(driver) == (380, 60)
 
 
 def test_a09_an_outage_moves_every_deadline(driver: Driver) -> None:
     first = driver.reserve("t1", 7, 2)
     driver.extend(60 * SECOND_US)
     driver.now_us += 30 * SECOND_US
-    again = driver.reserve("t1", 7, 2)
-    assert again.deadline_us == first.deadline_us + 60 * SECOND_US
+    retry = driver.reserve("t1", 7, 2)
+    assert retry.deadline_us == first.deadline_us + 60 * SECOND_US
     later = driver.reserve("t2", 7, 2)
     assert later.deadline_us == driver.now_us + 5 * SECOND_US
     assert driver.machine.next_deadline() == later.deadline_us
@@ -196,34 +196,34 @@ def test_a09_an_outage_moves_every_deadline(driver: Driver) -> None:
 
 
 @pytest.mark.parametrize(("classrooms", "labs", "partial"), [(5, 0, False), (5, 0, True), (1, 1, False)])
-def test_a09_nothing_is_denied_for_rooms_whose_time_is_over(classrooms: int, labs: int, partial: bool) -> None:
-    """Holds end in portions. The rooms of those that are left are not free yet."""
-    driver = small(7, 1)
+def test_a09_request_blocked_by_overdue_holds_is_busy_not_denied(classrooms: int, labs: int, partial: bool) -> None:
+    """Holds expire in batches, so overdue holds may still occupy rooms."""
+    driver = small_driver(7, 1)
     for number in range(3):
         driver.reserve(f"t{number}", 2, number // 2)
     driver.now_us += 60_000_000
-    asked = request("late", classrooms, labs)._replace(partial=partial)
-    busy = driver.decide(asked, expire_first=False)
-    assert isinstance(busy, Refused)
-    assert (busy.answer.status, busy.answer.code) == ("UNAVAILABLE", "BUSY")
+    command = request("late", classrooms, labs)._replace(partial=partial)
+    decision = driver.decide(command, expire_first=False)
+    assert isinstance(decision, Refused)
+    assert (decision.answer.status, decision.answer.code) == ("UNAVAILABLE", "BUSY")
     assert isinstance(driver.decide(request("fits", 1, 0), expire_first=False), Accepted)
-    proposal = driver.do(asked)
+    proposal = driver.do(command)
     assert (len(proposal.classrooms), len(proposal.labs), proposal.mobile) == (classrooms, labs, ())
 
 
 def test_a10_a_repeated_request_gets_its_proposal_then_its_result(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2)
-    again = driver.decide(request("t1", 7, 2))
-    assert again == ReadResult(proposal, seq=driver.batches[-1].last_seq)
+    retry = driver.decide(request("t1", 7, 2))
+    assert retry == ReadResult(proposal, seq=driver.batches[-1].last_seq)
     result = driver.accept("t1")
     confirmed_seq = driver.batches[-1].last_seq
     assert driver.decide(request("t1", 7, 2)) == ReadResult(result, seq=confirmed_seq)
     assert driver.decide(commands.Answer("t1", 1, accept=True)) == ReadResult(result, seq=confirmed_seq)
-    assert free(driver) == (373, 58)
+    assert free_counts(driver) == (373, 58)
 
 
-def test_a10_a_result_is_repeated_in_whatever_term_it_was_given() -> None:
-    driver = small(9, 2)
+def test_a10_retry_uses_the_catalog_of_its_own_term() -> None:
+    driver = small_driver(9, 2)
     driver.allocate("t1", 1, 0)
     driver.machine.settings = RoomsMachine(default_catalog()).settings
     result = driver.allocate("t2", 1, 0, term="2026-1")
@@ -241,7 +241,7 @@ def test_a10_an_answer_that_differs_from_the_first_gets_the_first_result(driver:
 
 
 def test_a10_a_denial_is_repeated_though_rooms_became_free() -> None:
-    driver = small(1, 0)
+    driver = small_driver(1, 0)
     driver.reserve("t1", 1, 0)
     denied = driver.reserve("t2", 1, 0)
     driver.reject("t1")
@@ -250,36 +250,36 @@ def test_a10_a_denial_is_repeated_though_rooms_became_free() -> None:
 
 
 @pytest.mark.parametrize(
-    "other",
+    "fields",
     [{"program_id": 2}, {"term": "2026-1"}, {"classrooms": 6}, {"labs": 3}, {"partial": True}],
     ids=lambda other: next(iter(other)),
 )
-@pytest.mark.parametrize("ended", ["held", "confirmed", "denied"])
-def test_a10_the_same_id_with_another_body_is_a_conflict(driver: Driver, other: dict[str, object], ended: str) -> None:
-    first = request("t1", 999, 2) if ended == "denied" else request("t1", 7, 2)
+@pytest.mark.parametrize("state", ["held", "confirmed", "denied"])
+def test_a10_same_id_with_different_fields_is_a_conflict(driver: Driver, fields: dict[str, object], state: str) -> None:
+    first = request("t1", 999, 2) if state == "denied" else request("t1", 7, 2)
     driver.do(first)
-    if ended == "confirmed":
+    if state == "confirmed":
         driver.accept("t1")
-    written = len(driver.batches)
-    result = driver.do(first._replace(**other))  # type: ignore[arg-type]
+    batch_count = len(driver.batches)
+    result = driver.do(first._replace(**fields))  # type: ignore[arg-type]
     assert (result.status, result.code) == ("INVALID", "CONFLICT")
-    assert len(driver.batches) == written
+    assert len(driver.batches) == batch_count
 
 
-def test_a10_names_may_differ(driver: Driver) -> None:
+def test_a10_retry_may_use_different_program_and_faculty_names(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2)
     assert driver.reserve("t1", 7, 2, program="Systems", faculty="Engineering") == proposal
 
 
-def test_a10_faculties_do_not_share_ids(driver: Driver) -> None:
-    one = driver.reserve("t1", 7, 2, faculty_id=1)
-    two = driver.reserve("t1", 7, 2, faculty_id=2)
-    assert set(one.classrooms).isdisjoint(two.classrooms)
-    assert driver.accept("t1", 2).classrooms == two.classrooms
+def test_a10_transaction_ids_are_scoped_by_faculty(driver: Driver) -> None:
+    first = driver.reserve("t1", 7, 2, faculty_id=1)
+    second = driver.reserve("t1", 7, 2, faculty_id=2)
+    assert set(first.classrooms).isdisjoint(second.classrooms)
+    assert driver.accept("t1", 2).classrooms == second.classrooms
     assert driver.reject("t1", 1).code == "REJECTED"
 
 
-def test_a10_an_answer_without_faculty_means_the_only_hold_with_that_id(driver: Driver) -> None:
+def test_a10_answer_without_a_faculty_matches_only_an_unambiguous_id(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2, faculty_id=3)
     assert driver.accept("t1", None).classrooms == proposal.classrooms
     assert driver.accept("t1", None).classrooms == proposal.classrooms, "a repetition gets the first result"
@@ -289,20 +289,20 @@ def test_a10_an_answer_without_faculty_means_the_only_hold_with_that_id(driver: 
     assert (result.status, result.code) == ("INVALID", "AMBIGUOUS")
     driver.accept("t2", 3)
     driver.accept("t2", 4)
-    assert driver.accept("t2", None).code == "AMBIGUOUS", "several had it"
+    assert driver.accept("t2", None).code == "AMBIGUOUS", "several faculties used the id"
 
 
-def test_a10_a_term_has_a_name(driver: Driver) -> None:
+def test_a10_empty_term_name_is_rejected(driver: Driver) -> None:
     assert driver.reserve("t1", 1, 0, term="").code == "BAD_FIELD"
     assert not driver.events("TermOpened")
 
 
-def test_a10_an_unknown_transaction_is_said_to_be_unknown(driver: Driver) -> None:
+def test_a10_answer_to_an_unknown_transaction_is_refused(driver: Driver) -> None:
     assert driver.accept("never seen").code == "UNKNOWN_TRANSACTION"
     assert driver.accept("never seen", -1).code == "UNKNOWN_TRANSACTION"
 
 
-def test_a10_a_closed_term_forgets_its_transactions_and_takes_no_more(driver: Driver) -> None:
+def test_a10_closed_term_drops_its_transactions_and_refuses_new_ones(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     driver.reserve("t2", 7, 2)
     driver.reserve("other", 7, 2, term="2026-1")
@@ -317,7 +317,7 @@ def test_a10_a_closed_term_forgets_its_transactions_and_takes_no_more(driver: Dr
     assert len(driver.machine.inventory.sessions) == 1
 
 
-def test_a10_closing_a_term_says_what_ended_with_it_and_says_it_again(driver: Driver) -> None:
+def test_a10_term_close_reports_what_it_ended_and_is_idempotent(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     driver.allocate("t2", 1, 60)  # two labs too many: classrooms lent as labs
     driver.allocate("released", 5, 0)
@@ -331,12 +331,12 @@ def test_a10_closing_a_term_says_what_ended_with_it_and_says_it_again(driver: Dr
     assert driver.decide(CloseTerm("2025-2", "operator:eva")) == ReadResult(closed.answer, seq)
 
 
-def test_a10_a_term_that_never_was_cannot_be_closed(driver: Driver) -> None:
+def test_a10_closing_an_unknown_term_is_refused(driver: Driver) -> None:
     assert driver.do(CloseTerm("2025-2", "operator:registrar")).code == "UNKNOWN_TERM"
 
 
 @pytest.mark.parametrize(
-    ("limits", "second", "code"),
+    ("limits", "second_fields", "code"),
     [
         ({"open_terms_max": 1}, {"term": "2026-1"}, "LIMIT_REACHED"),
         ({"terms_ever_max": 1}, {"term": "2026-1"}, "LIMIT_REACHED"),
@@ -348,30 +348,30 @@ def test_a10_a_term_that_never_was_cannot_be_closed(driver: Driver) -> None:
     ],
     ids=lambda value: value if isinstance(value, str) else next(iter(value), "again"),
 )
-def test_a10_a_bound_that_is_met_is_an_answer_and_writes_nothing(
-    limits: dict[str, int], second: dict[str, object], code: str
+def test_a10_request_over_a_quota_is_refused_and_writes_nothing(
+    limits: dict[str, int], second_fields: dict[str, object], code: str
 ) -> None:
-    driver = small(9, 9, **limits)
+    driver = small_driver(9, 9, **limits)
     proposal = driver.reserve("t1", 1, 1)
-    written = len(driver.batches)
-    decision = driver.decide(request("t2", 1, 1, **second))
+    batch_count = len(driver.batches)
+    decision = driver.decide(request("t2", 1, 1, **second_fields))
     assert isinstance(decision, Refused)
     assert (decision.answer.status, decision.answer.code) == ("UNAVAILABLE", code)
-    assert len(driver.batches) == written
+    assert len(driver.batches) == batch_count
     assert driver.reserve("t1", 1, 1) == proposal
     assert driver.accept("t1").status == "ACCEPTED"
 
 
 def test_a10_a_transaction_counts_once_whether_held_or_finished() -> None:
-    driver = small(9, 9, transactions_per_term_max=7)
+    driver = small_driver(9, 9, transactions_per_term_max=7)
     driver.allocate("t1", 1, 0)
     driver.reserve("t2", 1, 0)
     driver.reject("t2")
     assert isinstance(driver.reserve("t3", 1, 0), Proposal)
-    assert driver.reserve("t4", 1, 0).code == "LIMIT_REACHED", "a program alone has a third"
+    assert driver.reserve("t4", 1, 0).code == "LIMIT_REACHED", "one program gets a third of the quota"
 
 
-def test_a10_holds_that_ended_are_not_kept(driver: Driver) -> None:
+def test_a10_ended_holds_are_removed_from_the_deadline_heap(driver: Driver) -> None:
     driver.reserve("a hold that stays", 1, 0)
     for number in range(1_000):
         driver.reserve(f"t{number}", 1, 0)
@@ -379,7 +379,7 @@ def test_a10_holds_that_ended_are_not_kept(driver: Driver) -> None:
     assert len(driver.machine.inventory.holds._heap) < 100
 
 
-def test_a11_actor_and_request_stand_in_every_event(driver: Driver) -> None:
+def test_a11_every_event_records_the_actor_and_request_id(driver: Driver) -> None:
     transaction_id = str(uuid.UUID(int=77))
     driver.allocate(transaction_id, 7, 2, faculty_id=9)
     assert [entry.type for entry in driver.events()] == [
@@ -389,12 +389,12 @@ def test_a11_actor_and_request_stand_in_every_event(driver: Driver) -> None:
     assert {entry.request_id for entry in driver.events()} == {uuid.UUID(int=77).bytes}
 
 
-def test_a11_an_event_costs_few_bytes(driver: Driver) -> None:
+def test_a11_events_average_at_most_80_bytes(driver: Driver) -> None:
     driver.allocate("warm-up", 1, 0)
-    known = len(driver.batches)
+    batch_count = len(driver.batches)
     for number in range(30):
         driver.allocate(str(uuid.UUID(int=number)), 7, 2)
-    size = sum(len(batch.data) for batch in driver.batches[known:])
+    size = sum(len(batch.data) for batch in driver.batches[batch_count:])
     header = len(driver.batches[-1].data) - len(driver.batches[-1].data.split(b"rooms", 1)[1])
     assert (size - 60 * header) / 60 <= 80
 
@@ -404,7 +404,7 @@ def test_a12_a_confirmed_allocation_can_be_released(driver: Driver) -> None:
     released = driver.decide(Release("t1", 1, "faculty:1", ""))
     assert isinstance(released, Accepted)
     assert (released.answer.status, released.answer.code) == ("CANCELED", "RELEASED")
-    assert free(driver) == (380, 60)
+    assert free_counts(driver) == (380, 60)
     assert driver.decide(Release("t1", 1, "faculty:1", "")) == ReadResult(released.answer, driver.batches[-1].last_seq)
     assert driver.reserve("t1", 7, 2) == result
     assert len(driver.events("Released")) == 1
@@ -413,12 +413,12 @@ def test_a12_a_confirmed_allocation_can_be_released(driver: Driver) -> None:
 def test_a12_the_registrar_must_give_a_reason(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     for reason in ("", " ", " padded", "two\nlines", "\x1b[31mred", "\u202eturned round", "x" * 201):
-        refused = driver.do(Release("t1", 1, "operator:registrar", reason))
-        assert refused.code == "BAD_FIELD" and "reason" in refused.reason
+        refusal = driver.do(Release("t1", 1, "operator:registrar", reason))
+        assert refusal.code == "BAD_FIELD" and "reason" in refusal.reason
     assert driver.do(Release("t1", 1, "operator:registrar", "water damage")).code == "RELEASED"
     [released] = driver.events("Released")
     assert (released.actor, released.body) == ("operator:registrar", (1, "water damage"))
-    assert driver.do(Release("t1", 1, "operator:registrar", " ")).code == "RELEASED", "whatever its reason, it is done"
+    assert driver.do(Release("t1", 1, "operator:registrar", " ")).code == "RELEASED", "a retry ignores the reason"
 
 
 def test_a12_only_a_confirmed_allocation_of_that_faculty_can_be_released(driver: Driver) -> None:
@@ -426,11 +426,11 @@ def test_a12_only_a_confirmed_allocation_of_that_faculty_can_be_released(driver:
     driver.allocate("other", 1, 0, faculty_id=2)
     for transaction_id in ("held", "other", "never seen"):
         assert driver.do(Release(transaction_id, 1, "faculty:1", "")).code == "UNKNOWN_TRANSACTION"
-    assert free(driver) == (378, 60)
+    assert free_counts(driver) == (378, 60)
 
 
 def test_a13_shortage_raises_one_alert_until_rooms_become_free() -> None:
-    driver = small(3, 1)
+    driver = small_driver(3, 1)
     driver.allocate("t1", 1, 1)
     driver.reserve("t2", 0, 1)
     driver.accept("t2")
@@ -443,13 +443,13 @@ def test_a13_shortage_raises_one_alert_until_rooms_become_free() -> None:
     assert [entry.body[0] for entry in driver.events("AlertRaised")][2:] == ["NOT_ENOUGH_ROOMS"]
 
 
-def test_a13_a_partial_proposal_says_what_was_short() -> None:
-    driver = small(2, 5)
+def test_a13_partial_proposal_raises_a_shortage_alert() -> None:
+    driver = small_driver(2, 5)
     driver.reserve("t1", 3, 1, partial=True)
     assert [entry.body[0] for entry in driver.events("AlertRaised")] == ["NOT_ENOUGH_ROOMS"]
 
 
-def test_a13_the_node_raises_alerts_of_its_own(driver: Driver) -> None:
+def test_a13_server_raises_an_overload_alert_once(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     assert isinstance(driver.decide(RaiseAlert("OVERLOAD", "2025-2")), Accepted)
     assert isinstance(driver.decide(RaiseAlert("OVERLOAD", "2025-2")), ReadResult)
@@ -467,18 +467,18 @@ def test_a14_a_room_granted_twice_stops_the_machine(driver: Driver) -> None:
 def test_a14_a_lab_granted_as_a_classroom_stops_the_machine(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     [reserved] = driver.events("Reserved")
-    wrong = (*reserved.body[:8], (50, 82), (), ())
+    invalid_body = (*reserved.body[:8], (50, 82), (), ())
     assert driver.machine.settings.catalog.rooms[82].kind == "lab"
     with pytest.raises(AssertionError, match="not conserved"):
-        driver.machine.evolve(_event(reserved._replace(request_id="t2", body=wrong)), 99, 0)
+        driver.machine.evolve(_event(reserved._replace(request_id="t2", body=invalid_body)), 99, 0)
 
 
 def test_a14_a_room_named_twice_in_one_event_stops_the_machine(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     [reserved] = driver.events("Reserved")
-    wrong = (*reserved.body[:8], (100, 100), (), ())
+    invalid_body = (*reserved.body[:8], (100, 100), (), ())
     with pytest.raises(AssertionError, match="not conserved"):
-        driver.machine.evolve(_event(reserved._replace(request_id="t2", body=wrong)), 99, 0)
+        driver.machine.evolve(_event(reserved._replace(request_id="t2", body=invalid_body)), 99, 0)
 
 
 def test_a14_rooms_that_are_held_cannot_be_released(driver: Driver) -> None:
@@ -503,7 +503,7 @@ def test_a14_rooms_that_are_confirmed_cannot_be_held(driver: Driver) -> None:
         term.hold(RoomSet(1, 1, 0, 0))
 
 
-def test_a16_no_transaction_ends_twice(driver: Driver) -> None:
+def test_a16_second_confirmation_of_a_transaction_stops_the_machine(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     [confirmed] = driver.events("Confirmed")
     with pytest.raises((AssertionError, KeyError)):
@@ -511,7 +511,7 @@ def test_a16_no_transaction_ends_twice(driver: Driver) -> None:
 
 
 @pytest.mark.parametrize(
-    ("other", "field"),
+    ("fields", "field"),
     [
         ({"classrooms": -1}, "salones"), ({"classrooms": 1001}, "salones"), ({"classrooms": 0, "labs": 0}, "salones"),
         ({"labs": -1}, "laboratorios"), ({"labs": 1001}, "laboratorios"), ({"faculty_id": -1}, "faculty_id"),
@@ -521,9 +521,9 @@ def test_a16_no_transaction_ends_twice(driver: Driver) -> None:
     ],
 )  # fmt: skip
 def test_a20_a_field_outside_its_limits_is_named_and_writes_nothing(
-    driver: Driver, other: dict[str, object], field: str
+    driver: Driver, fields: dict[str, object], field: str
 ) -> None:
-    result = driver.do(request("t1", 7, 2)._replace(**other))  # type: ignore[arg-type]
+    result = driver.do(request("t1", 7, 2)._replace(**fields))  # type: ignore[arg-type]
     assert isinstance(result, Result)
     assert (result.status, result.code) == ("INVALID", "BAD_FIELD")
     assert result.reason is not None
@@ -542,20 +542,20 @@ def test_a21_faculties_and_programs_are_registered_once(driver: Driver) -> None:
     ]  # fmt: skip
 
 
-def test_a21_another_name_than_last_time_is_written_down_before_the_decision() -> None:
+def test_a21_changed_program_name_is_logged_before_the_decision() -> None:
     driver = Driver(RoomsMachine(default_catalog(), bounds=Quotas(programs_max=3)))
     names = ["Sistemas", "Física", "Física", "Química", "Sistemas", "Sistemas", "Física", "Sistemas "]
     for number, name in enumerate(names):
         driver.reserve(f"t{number}", 900 if name == "Química" else 1, 0, program=name)
     driver.reserve("t1", 1, 0, program="repeated")
-    told = [entry.body[2] if entry.type == "ProgramRegistered" else entry.type
+    logged_names = [entry.body[2] if entry.type == "ProgramRegistered" else entry.type
             for entry in driver.events("ProgramRegistered", "Reserved", "Denied")]  # fmt: skip
-    assert told == [
+    assert logged_names == [
         "Sistemas", "Reserved", "Física", "Reserved", "Reserved", "Química", "Denied", "Sistemas", "Reserved",
         "Reserved", "Física", "Reserved", "Sistemas", "Reserved",
-    ], "a text that is no name is not written down, nor does the other name stand for it"  # fmt: skip
+    ], "an invalid name is not logged, and the registered name is used"  # fmt: skip
     assert driver.machine.inventory.programs == {(1, 1): "Sistemas"}
-    assert isinstance(driver.reserve("next", 1, 0, program_id=2, program="Civil"), Proposal), "one program is used up"
+    assert isinstance(driver.reserve("next", 1, 0, program_id=2, program="Civil"), Proposal), "renames use no quota"
     assert check_rooms(driver.batches) == []
 
 
@@ -564,7 +564,7 @@ def test_a_thousand_terms_may_be_open_at_once(driver: Driver) -> None:
         assert isinstance(driver.reserve(f"t{number}", 1, 0, term=f"term {number}"), Proposal)
 
 
-def test_a16_no_transaction_holds_twice(driver: Driver) -> None:
+def test_a16_second_hold_for_a_transaction_stops_the_machine(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     [reserved] = driver.events("Reserved")
     with pytest.raises(AssertionError, match="already has a hold"):
@@ -575,36 +575,36 @@ def _event(entry: LogEntry) -> Event:
     return Event(*entry[2:])
 
 
-FIT = Requirements(40, ("accesible",), ("B",))
+REQUIREMENTS = Requirements(40, ("accesible",), ("B",))
 
 
-def fitting() -> Driver:
+def labeled_driver() -> Driver:
     return Driver(RoomsMachine(LABELLED))
 
 
-def test_a07_rooms_fit_what_was_asked_of_them() -> None:
-    driver = fitting()
-    result = driver.allocate("t1", 1, 0, fit=FIT)
-    assert (result.classrooms, result.fit) == (("A1",), FIT), "the smallest one with 40 seats and that label"
-    assert driver.reserve("t1", 1, 0, fit=FIT) == result
+def test_a07_allocated_rooms_meet_the_requirements() -> None:
+    driver = labeled_driver()
+    result = driver.allocate("t1", 1, 0, fit=REQUIREMENTS)
+    assert (result.classrooms, result.fit) == (("A1",), REQUIREMENTS), "the smallest one with 40 seats and that label"
+    assert driver.reserve("t1", 1, 0, fit=REQUIREMENTS) == result
     assert driver.reserve("t1", 1, 0).reason == (
         "this id was already used with different values for seats (puestos), needs (requiere), wishes (prefiere)"
     )
-    denied = driver.reserve("t2", 2, 0, fit=FIT)
+    denied = driver.reserve("t2", 2, 0, fit=REQUIREMENTS)
     assert (denied.status, denied.reason) == ("DENIED", "not enough rooms with 40 seats and accesible are free")
-    assert driver.reserve("t2", 2, 0, fit=FIT) == denied
+    assert driver.reserve("t2", 2, 0, fit=REQUIREMENTS) == denied
     assert driver.machine.inventory.terms["2025-2"].alerts == {"NOT_ENOUGH_ROOMS"}
 
 
-def test_a07_what_no_room_could_ever_be_is_refused_and_nothing_written() -> None:
-    driver = fitting()
-    refused = driver.reserve("t1", 1, 0, fit=Requirements(300))
-    assert (refused.status, refused.code) == ("INVALID", "NO_SUCH_ROOM")
+def test_a07_requirements_that_no_room_meets_are_rejected_without_an_event() -> None:
+    driver = labeled_driver()
+    refusal = driver.reserve("t1", 1, 0, fit=Requirements(300))
+    assert (refusal.status, refusal.code) == ("INVALID", "NO_SUCH_ROOM")
     assert not driver.batches
 
 
-def test_a07_a_joined_room_takes_its_parts() -> None:
-    driver = fitting()
+def test_a07_allocating_a_joined_room_occupies_its_parts() -> None:
+    driver = labeled_driver()
     assert driver.allocate("t1", 1, 0, fit=Requirements(70)).classrooms == ("A1+A2",)
     assert driver.machine.inventory.terms["2025-2"].classrooms() == OccupancyCounts(2, 0, 2, 0)
     assert driver.reserve("t2", 3, 0).status == "DENIED"

@@ -1,4 +1,4 @@
-"""A disk that fails: what it counts for before it forgot or was replaced and after, and when it is well."""
+"""The simulated disk: which batches it has ever reported as durable, and when it is healthy."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ SECOND = batch(head_of(FIRST))
 THIRD = batch(head_of(SECOND))
 
 
-def forgetful(kept: int) -> SimulatedDisk:
-    """A disk that flushed FIRST, lied about SECOND and THIRD, and then lost power with `kept` of these two."""
+def disk_after_false_fsync(kept: int) -> SimulatedDisk:
+    """Return a disk that fsynced FIRST, falsely reported SECOND and THIRD, and kept `kept` of them at a power loss."""
     disk = SimulatedDisk("test", "b")
     disk.write(LogWrite((FIRST,)), now_us=0)
     disk.lie(LIES_UNTIL_US)
@@ -31,38 +31,38 @@ def forgetful(kept: int) -> SimulatedDisk:
 
 
 def held(disk: SimulatedDisk) -> list[bool]:
-    return [disk.held(one, True) for one in (FIRST, SECOND, THIRD)]
+    return [disk.held(checked_batch, True) for checked_batch in (FIRST, SECOND, THIRD)]
 
 
-def test_a_disk_that_lied_and_kept_everything_has_forgotten_nothing() -> None:
-    disk = forgetful(kept=2)
+def test_power_loss_that_keeps_all_writes_loses_no_batch() -> None:
+    disk = disk_after_false_fsync(kept=2)
     assert (disk.forgot, disk.log.holds(THIRD), held(disk)) == (False, True, [True, True, True])
 
 
-def test_what_was_called_durable_and_forgotten_counts_on() -> None:
-    disk = forgetful(kept=1)
+def test_lost_batch_still_counts_as_reported_durable() -> None:
+    disk = disk_after_false_fsync(kept=1)
     assert (disk.forgot, disk.log.holds(SECOND), disk.log.holds(THIRD)) == (True, True, False)
     assert held(disk) == [True, True, True]
 
 
-def test_what_was_forgotten_counts_on_when_the_disk_is_replaced() -> None:
-    """An acknowledgement of it can be under way for longer than that takes."""
-    disk = forgetful(kept=0)
+def test_lost_batch_still_counts_as_reported_durable_after_disk_replacement() -> None:
+    """The batch's acknowledgement may still be in flight when the disk is replaced."""
+    disk = disk_after_false_fsync(kept=0)
     disk.replace()
     assert (disk.forgot, held(disk)) == (False, [True, True, True])
 
 
-def test_a_disk_that_forgot_counts_for_nothing_that_it_never_called_durable() -> None:
-    disk = forgetful(kept=1)
-    other, fourth = batch(head_of(SECOND), "other"), batch(head_of(THIRD))
-    assert [disk.held(one, True) for one in (other, fourth)] == [False, False]
-    disk.write(LogWrite((other,)), now_us=2 * LIES_UNTIL_US)
-    assert disk.held(other, True)
+def test_batch_that_was_never_written_does_not_count_as_reported_durable() -> None:
+    disk = disk_after_false_fsync(kept=1)
+    other_batch, fourth = batch(head_of(SECOND), "other"), batch(head_of(THIRD))
+    assert [disk.held(checked_batch, True) for checked_batch in (other_batch, fourth)] == [False, False]
+    disk.write(LogWrite((other_batch,)), now_us=2 * LIES_UNTIL_US)
+    assert disk.held(other_batch, True)
     disk.replace()
-    assert [disk.held(one, True) for one in (THIRD, other, fourth)] == [True, True, False]
+    assert [disk.held(checked_batch, True) for checked_batch in (THIRD, other_batch, fourth)] == [True, True, False]
 
 
-def test_a_disk_is_not_well_while_it_hangs_or_is_about_to_fail() -> None:
+def test_disk_is_unhealthy_while_it_hangs_or_is_about_to_fail() -> None:
     disk = SimulatedDisk("test", "b")
     assert disk.is_well(now_us=5)
     disk.free_us = 6
@@ -73,9 +73,9 @@ def test_a_disk_is_not_well_while_it_hangs_or_is_about_to_fail() -> None:
     assert not disk.is_well(now_us=9)
 
 
-def test_what_every_incarnation_called_durable_counts_on_and_nothing_else_does() -> None:
-    """A primary whose own disk hangs hears nothing of it, whatever happens meanwhile."""
-    disk = forgetful(kept=1)
+def test_reported_batches_are_remembered_across_several_replacements() -> None:
+    """A primary whose own disk hangs may process an old acknowledgement after any number of replacements."""
+    disk = disk_after_false_fsync(kept=1)
     disk.replace()
     disk.replace()
     assert held(disk) == [True, True, True]

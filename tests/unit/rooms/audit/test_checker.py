@@ -1,4 +1,4 @@
-"""The checker finds what it is there to find: each log here breaks one rule."""
+"""The audit checker: each edited log breaks one rule, which the checker must report."""
 
 from __future__ import annotations
 
@@ -38,50 +38,52 @@ def driver() -> Driver:
 
 
 def rewrite(driver: Driver, edit: Edit, shift_us: int = 0) -> list[Batch]:
-    """The log with other entries, one batch an entry. An entry keeps its time, a new one takes that of the
-    one before it; expiries are moved by `shift_us`."""
-    timed = [(batch.ts_us, entry) for batch in driver.batches for entry in batch.entries]
-    edited = edit([entry for _, entry in timed])
-    by_entry = {id(entry): ts_us for ts_us, entry in timed}
-    if len(edited) == len(timed):
-        by_entry |= {id(entry): ts_us for entry, (ts_us, _) in zip(edited, timed, strict=True)}
+    """Return the edited log, with one batch per entry.
+
+    An entry keeps its time, and a new entry takes the previous entry's. Expiries are shifted by `shift_us`.
+    """
+    timed_entries = [(batch.ts_us, entry) for batch in driver.batches for entry in batch.entries]
+    edited_entries = edit([entry for _, entry in timed_entries])
+    time_by_entry = {id(entry): ts_us for ts_us, entry in timed_entries}
+    if len(edited_entries) == len(timed_entries):
+        time_by_entry |= {id(entry): ts_us for entry, (ts_us, _) in zip(edited_entries, timed_entries, strict=True)}
     batches: list[Batch] = []
     ts_us = 0
-    for entry in edited:
-        ts_us = by_entry.get(id(entry), ts_us)
-        previous = batches[-1].hash if batches else GENESIS_HASH
+    for entry in edited_entries:
+        ts_us = time_by_entry.get(id(entry), ts_us)
+        previous_hash = batches[-1].hash if batches else GENESIS_HASH
         moved_us = ts_us + (shift_us if entry.type == "Expired" else 0)
-        batches.append(encode_batch(1, len(batches) + 1, previous, moved_us, [entry._replace(offset=0)]))
+        batches.append(encode_batch(1, len(batches) + 1, previous_hash, moved_us, [entry._replace(offset=0)]))
     return batches
 
 
-def change(entries: list[LogEntry], name: str, which: int, **changes: object) -> list[LogEntry]:
-    found = [place for place, entry in enumerate(entries) if entry.type == name][which]
-    return [entry._replace(**changes) if place == found else entry for place, entry in enumerate(entries)]  # type: ignore[arg-type]
+def change(entries: list[LogEntry], name: str, occurrence: int, **changes: object) -> list[LogEntry]:
+    target_index = [index for index, entry in enumerate(entries) if entry.type == name][occurrence]
+    return [entry._replace(**changes) if index == target_index else entry for index, entry in enumerate(entries)]  # type: ignore[arg-type]
 
 
-def only(entries: list[LogEntry], name: str, which: int = 0) -> LogEntry:
-    return [entry for entry in entries if entry.type == name][which]
+def entry_of(entries: list[LogEntry], name: str, occurrence: int = 0) -> LogEntry:
+    return [entry for entry in entries if entry.type == name][occurrence]
 
 
-def without(entries: list[LogEntry], name: str, which: int = 0) -> list[LogEntry]:
-    gone = only(entries, name, which)
-    return [entry for entry in entries if entry is not gone]
+def without(entries: list[LogEntry], name: str, occurrence: int = 0) -> list[LogEntry]:
+    removed_entry = entry_of(entries, name, occurrence)
+    return [entry for entry in entries if entry is not removed_entry]
 
 
-def after(entries: list[LogEntry], name: str, extra: LogEntry) -> list[LogEntry]:
-    place = entries.index(only(entries, name))
-    return [*entries[: place + 1], extra, *entries[place + 1 :]]
+def insert_after(entries: list[LogEntry], name: str, extra: LogEntry) -> list[LogEntry]:
+    index = entries.index(entry_of(entries, name))
+    return [*entries[: index + 1], extra, *entries[index + 1 :]]
 
 
 def regrant(entries: list[LogEntry]) -> list[LogEntry]:
-    first = only(entries, "Reserved", 0)
-    return change(entries, "Reserved", 1, body=(*only(entries, "Reserved", 1).body[:8], *first.body[8:]))
+    first = entry_of(entries, "Reserved", 0)
+    return change(entries, "Reserved", 1, body=(*entry_of(entries, "Reserved", 1).body[:8], *first.body[8:]))
 
 
 def grant(classrooms: tuple[int, ...], labs: tuple[int, ...]) -> Edit:
     return lambda entries: change(
-        entries, "Reserved", 1, body=(*only(entries, "Reserved", 1).body[:8], classrooms, labs, ())
+        entries, "Reserved", 1, body=(*entry_of(entries, "Reserved", 1).body[:8], classrooms, labs, ())
     )
 
 
@@ -93,17 +95,22 @@ MUTANTS: dict[str, tuple[str, Edit]] = {
     "mobile lab a lab too": (
         "conservation",
         lambda entries: change(
-            entries, "Reserved", 1, body=(*only(entries, "Reserved", 1).body[:8], tuple(range(44, 51)), (83,), (84,))
+            entries,
+            "Reserved",
+            1,
+            body=(*entry_of(entries, "Reserved", 1).body[:8], tuple(range(44, 51)), (83,), (84,)),
         ),
     ),
-    "confirmed twice": ("one-outcome", lambda e: after(e, "Confirmed", only(e, "Confirmed"))),
+    "confirmed twice": ("one-outcome", lambda e: insert_after(e, "Confirmed", entry_of(e, "Confirmed"))),
     "rejected after it was confirmed": (
-        "one-outcome", lambda e: after(e, "Confirmed", only(e, "Rejected")._replace(request_id="t1"))
+        "one-outcome",
+        lambda e: insert_after(e, "Confirmed", entry_of(e, "Rejected")._replace(request_id="t1")),
     ),
-    "decided twice": ("one-outcome", lambda e: after(e, "Rejected", only(e, "Reserved", 1))),
-    "released twice": ("one-outcome", lambda e: after(e, "Released", only(e, "Released"))),
+    "decided twice": ("one-outcome", lambda e: insert_after(e, "Rejected", entry_of(e, "Reserved", 1))),
+    "released twice": ("one-outcome", lambda e: insert_after(e, "Released", entry_of(e, "Released"))),
     "released unconfirmed": (
-        "one-outcome", lambda e: after(e, "Rejected", only(e, "Released")._replace(request_id="t2"))
+        "one-outcome",
+        lambda e: insert_after(e, "Rejected", entry_of(e, "Released")._replace(request_id="t2")),
     ),
     "expiry not logged": ("double-grant", lambda e: without(e, "Expired")),
     "confirmation not logged": ("one-outcome", lambda e: without(e, "Confirmed", 1)),
@@ -114,85 +121,100 @@ MUTANTS: dict[str, tuple[str, Edit]] = {
     "no such room": ("reference", grant((440,) * 7, (1, 2))),
     "a negative room": ("reference", grant((-1,) * 7, (1, 2))),
     "no such term": ("reference", lambda e: without(e, "TermOpened")),
-}  # fmt: skip
+}
 
 
-def test_a_good_log_has_no_violation(driver: Driver) -> None:
+def test_valid_log_has_no_violations(driver: Driver) -> None:
     assert check_rooms(driver.batches) == []
     assert check_rooms(rewrite(driver, lambda entries: entries)) == []
 
 
 @pytest.mark.parametrize("name", MUTANTS)
-def test_a_broken_log_is_found_out(driver: Driver, name: str) -> None:
+def test_edited_log_violates_the_expected_rule(driver: Driver, name: str) -> None:
     rule, edit = MUTANTS[name]
-    found = check_rooms(rewrite(driver, edit))
-    assert rule in {violation.rule for violation in found}
+    violations = check_rooms(rewrite(driver, edit))
+    assert rule in {violation.rule for violation in violations}
 
 
-def test_an_expiry_before_its_deadline_is_found_out(driver: Driver) -> None:
+def test_expiry_before_the_deadline_is_a_violation(driver: Driver) -> None:
     [violation] = check_rooms(rewrite(driver, lambda entries: entries, shift_us=-55_000_001))
     assert violation.rule == "expiry"
 
 
-def test_a_confirmation_after_its_deadline_is_found_out(driver: Driver) -> None:
-    def late(entries: list[LogEntry]) -> list[LogEntry]:
+def test_confirmation_after_the_deadline_is_a_violation(driver: Driver) -> None:
+    def confirm_late(entries: list[LogEntry]) -> list[LogEntry]:
         return change(entries, "Expired", 0, type="Confirmed", actor="faculty:1")
 
-    assert "expiry" in {violation.rule for violation in check_rooms(rewrite(driver, late))}
+    assert "expiry" in {violation.rule for violation in check_rooms(rewrite(driver, confirm_late))}
 
 
-def receipt(driver: Driver, event_type: str, which: int = 0) -> tuple[int, str]:
-    """The seq and the hash of an event."""
+def receipt(driver: Driver, event_type: str, occurrence: int = 0) -> tuple[int, str]:
+    """Return the seq and batch hash of an event."""
     return [
         (batch.first_seq + entry.offset, batch.hash.hex())
         for batch in driver.batches
         for entry in batch.entries
         if entry.type == event_type
-    ][which]
+    ][occurrence]
 
 
-def what_clients_saw(driver: Driver) -> dict[Seen, list[Seen]]:
-    """What stands in that log, each with the same in which one thing is another."""
+def receipts_with_forgeries(driver: Driver) -> dict[Seen, list[Seen]]:
+    """Map each true receipt to variants that have one wrong field."""
     ids = default_catalog().ids
     driver.reserve("none", 400, 0)
     driver.reserve("held", 3, 0)
     driver.do(CloseTerm("2025-2", "operator:ana"))
-    good = ObservedAllocation("t1", 1, *receipt(driver, "Confirmed"), ids[:7], ids[38:40], (), 1)
+    allocation = ObservedAllocation("t1", 1, *receipt(driver, "Confirmed"), ids[:7], ids[38:40], (), 1)
     released = ObservedResult("t4", 1, *receipt(driver, "Released"), "CANCELED", "RELEASED", 1)
-    others = [
+    other_results = [
         ObservedResult("t2", 1, *receipt(driver, "Rejected"), "CANCELED", "REJECTED", 1),
         ObservedResult("t3", 1, *receipt(driver, "Expired"), "CANCELED", "ACK_TIMEOUT", 1),
         ObservedResult("none", 1, *receipt(driver, "Denied"), "DENIED", "NOT_ENOUGH_ROOMS", 1),
     ]
     closed = ObservedTermClose("2025-2", *receipt(driver, "TermClosed"), 7, 2, 1, 1)
-    every: dict[Seen, list[Seen]] = {
-        good: [good._replace(classrooms=ids[1:8]), good._replace(labs=()), good._replace(mobile=ids[:1])],
-        closed: [closed._replace(classrooms=8), closed._replace(labs=0), closed._replace(holds=0),
-                 closed._replace(term="2026-1")],
-    }  # fmt: skip
-    for one in (released, *others):
-        every[one] = [one._replace(status="UNKNOWN"), one._replace(code=None), one._replace(code="BUSY")]
-        every[one] += [one._replace(status=other.status, code=other.code) for other in others if other != one]
-    for seen, bad in every.items():
-        bad += [seen._replace(seq=1), seen._replace(seq=999), seen._replace(hash="00"), seen._replace(epoch=2)]
-        if not isinstance(seen, ObservedTermClose):
-            bad += [seen._replace(faculty_id=2), seen._replace(transaction_id="t9")]
-    return every
+    receipts: dict[Seen, list[Seen]] = {
+        allocation: [
+            allocation._replace(classrooms=ids[1:8]),
+            allocation._replace(labs=()),
+            allocation._replace(mobile=ids[:1]),
+        ],
+        closed: [
+            closed._replace(classrooms=8),
+            closed._replace(labs=0),
+            closed._replace(holds=0),
+            closed._replace(term="2026-1"),
+        ],
+    }
+    for result in (released, *other_results):
+        receipts[result] = [result._replace(status="UNKNOWN"), result._replace(code=None), result._replace(code="BUSY")]
+        receipts[result] += [
+            result._replace(status=other.status, code=other.code) for other in other_results if other != result
+        ]
+    for observed, forgeries in receipts.items():
+        forgeries += [
+            observed._replace(seq=1),
+            observed._replace(seq=999),
+            observed._replace(hash="00"),
+            observed._replace(epoch=2),
+        ]
+        if not isinstance(observed, ObservedTermClose):
+            forgeries += [observed._replace(faculty_id=2), observed._replace(transaction_id="t9")]
+    return receipts
 
 
-def test_what_a_client_saw_must_stand_in_the_log(driver: Driver) -> None:
-    every = what_clients_saw(driver)
-    assert check_rooms(driver.batches, every) == []
-    assert check_rooms(driver.batches, [seen._replace(epoch=None) for seen in every]) == []
-    for seen, bad in every.items():
-        assert len(bad) >= 8
-        for one in bad:
-            [violation] = check_rooms(driver.batches, [*every, one])
-            assert (violation.rule, violation.seq) == ("receipt", one.seq), (seen, one)
+def test_receipt_that_differs_from_the_log_is_a_violation(driver: Driver) -> None:
+    receipts = receipts_with_forgeries(driver)
+    assert check_rooms(driver.batches, receipts) == []
+    assert check_rooms(driver.batches, [observed._replace(epoch=None) for observed in receipts]) == []
+    for observed, forgeries in receipts.items():
+        assert len(forgeries) >= 8
+        for forgery in forgeries:
+            [violation] = check_rooms(driver.batches, [*receipts, forgery])
+            assert (violation.rule, violation.seq) == ("receipt", forgery.seq), (observed, forgery)
 
 
-def test_the_report_of_a_hopeless_log_is_bounded(driver: Driver) -> None:
-    def worse(entries: list[LogEntry]) -> list[LogEntry]:
-        return [*entries, *[only(entries, "Confirmed")] * (VIOLATIONS_MAX + 50)]
+def test_number_of_reported_violations_is_bounded(driver: Driver) -> None:
+    def repeat_confirmation(entries: list[LogEntry]) -> list[LogEntry]:
+        return [*entries, *[entry_of(entries, "Confirmed")] * (VIOLATIONS_MAX + 50)]
 
-    assert len(check_rooms(rewrite(driver, worse))) == VIOLATIONS_MAX
+    assert len(check_rooms(rewrite(driver, repeat_confirmation))) == VIOLATIONS_MAX

@@ -1,4 +1,4 @@
-"""Operators correct who has which rooms of an open term."""
+"""Corrections of room assignments in an open term."""
 
 from __future__ import annotations
 
@@ -26,32 +26,32 @@ def driver() -> Driver:
     return driver
 
 
-def correct(*changes: tuple[str, str, str | None], **other: tuple[str, ...]) -> Correct:
+def correct(*changes: tuple[str, str, str | None], **fields: tuple[str, ...]) -> Correct:
     faculties = {"t1": 1, "t2": 2}
-    told = tuple(Change(faculties[transaction], transaction, *rooms) for transaction, *rooms in changes)
-    return Correct("c1", TERM, ANA, "flood", changes=told, **other)
+    room_changes = tuple(Change(faculties[transaction], transaction, *rooms) for transaction, *rooms in changes)
+    return Correct("c1", TERM, ANA, "flood", changes=room_changes, **fields)
 
 
 def rooms(driver: Driver, transaction_id: str) -> tuple[str, ...] | None:
-    """What a transaction has now."""
+    """Return a transaction's current rooms."""
     faculty_id = 1 if transaction_id == "t1" else 2
     return driver.accept(transaction_id, faculty_id).now
 
 
-def refused(driver: Driver, command: Correct) -> tuple[str | None, str | None]:
-    written = len(driver.batches)
+def refusal_of(driver: Driver, command: Correct) -> tuple[str | None, str | None]:
+    batch_count = len(driver.batches)
     result = driver.do(command)
     assert isinstance(result, Result)
-    assert (result.status, len(driver.batches)) == ("INVALID", written)
+    assert (result.status, len(driver.batches)) == ("INVALID", batch_count)
     return result.code, result.reason
 
 
-def test_a_room_moves_and_the_result_stays_what_it_was(driver: Driver) -> None:
-    before = driver.accept("t1")
-    done = driver.do(correct(("t1", "A1", "A3")))
-    assert done == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", "A3"),))
-    assert driver.accept("t1") == before._replace(now=("A2", "A3"))
-    assert driver.do(correct(("t1", "A2", "A1"))) == done, "the id stands for what it did first"
+def test_move_changes_the_current_rooms_but_not_the_original_result(driver: Driver) -> None:
+    original_result = driver.accept("t1")
+    result = driver.do(correct(("t1", "A1", "A3")))
+    assert result == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", "A3"),))
+    assert driver.accept("t1") == original_result._replace(now=("A2", "A3"))
+    assert driver.do(correct(("t1", "A2", "A1"))) == result, "a reused id returns the first result"
     driver.do(Release("t1", 1, ANA, "roof"))
     assert driver.reserve("t3", 3, 0).classrooms == ("A1", "A2", "A3")
     assert check_rooms(driver.batches) == []
@@ -63,14 +63,14 @@ def test_two_crossed_changes_are_a_swap(driver: Driver) -> None:
     assert check_rooms(driver.batches) == []
 
 
-def test_one_room_is_given_back_and_the_others_stay(driver: Driver) -> None:
-    own = correct(("t1", "A1", ""))._replace(actor="faculty:1", reason="")
-    assert driver.do(own) == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", ""),))
+def test_faculty_releases_one_room_and_keeps_the_rest(driver: Driver) -> None:
+    faculty_release = correct(("t1", "A1", ""))._replace(actor="faculty:1", reason="")
+    assert driver.do(faculty_release) == TermChangeResult("c1", TERM, (Change(1, "t1", "A1", ""),))
     assert rooms(driver, "t1") == ("A2",)
     assert driver.reserve("t3", 1, 0).classrooms == ("A1",)
 
 
-def test_the_server_picks_a_room_with_as_many_seats_or_with_what_was_asked_for(driver: Driver) -> None:
+def test_server_picks_a_replacement_by_capacity_or_by_requirements(driver: Driver) -> None:
     assert driver.do(correct(("t1", "A1", None))).changes[0].to == "A3"
     driver.allocate("t3", 1, 0, fit=Requirements(0, ("accesible",)))
     driver.do(correct(("t1", "A3", ""))._replace(transaction_id="c2"))
@@ -90,7 +90,7 @@ def test_a_lab_may_move_to_a_classroom_and_back(driver: Driver) -> None:
 def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> None:
     driver.do(correct(closes=("A3",)))
     assert driver.reserve("t3", 1, 0).status == "DENIED"
-    assert refused(driver, correct(("t1", "A1", "A3"))._replace(transaction_id="c2"))[0] == "NOT_FREE"
+    assert refusal_of(driver, correct(("t1", "A1", "A3"))._replace(transaction_id="c2"))[0] == "NOT_FREE"
     assert driver.do(correct(closes=("A3",))._replace(transaction_id="c2")) == TermChangeResult("c2", TERM), (
         "it is closed already"
     )
@@ -118,54 +118,56 @@ def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> N
     ],
     ids=lambda value: value if isinstance(value, str) and value.isupper() else "",
 )  # fmt: skip
-def test_all_of_it_is_done_or_nothing(driver: Driver, command: Correct, code: str, reason: str | None) -> None:
-    found = refused(driver, command)
-    assert found[0] == code
-    assert reason in (None, found[1])
+def test_invalid_correction_is_refused_and_writes_nothing(
+    driver: Driver, command: Correct, code: str, reason: str | None
+) -> None:
+    refusal = refusal_of(driver, command)
+    assert refusal[0] == code
+    assert reason in (None, refusal[1])
 
 
-def flooded(dry: int) -> tuple[Driver, Correct]:
-    """Twelve rooms that programs have, with so many dry ones that are a little larger, and who moves them."""
-    wet = [Room(f"F{number:02}", "classroom", "F", 20 + 5 * number) for number in range(12)]
-    others = [Room(f"D{number:02}", "classroom", "D", 22 + 5 * number) for number in range(dry)]
-    driver = Driver(RoomsMachine(Catalog.of([*wet, *others])))
-    for number, room in enumerate(wet):
+def flooded(dry_count: int) -> tuple[Driver, Correct]:
+    """Return a driver with twelve allocated rooms and `dry_count` free ones, and the correction that vacates them."""
+    flooded_rooms = [Room(f"F{number:02}", "classroom", "F", 20 + 5 * number) for number in range(12)]
+    dry_rooms = [Room(f"D{number:02}", "classroom", "D", 22 + 5 * number) for number in range(dry_count)]
+    driver = Driver(RoomsMachine(Catalog.of([*flooded_rooms, *dry_rooms])))
+    for number, room in enumerate(flooded_rooms):
         driver.allocate(
             f"t{number}", 1, 0, program_id=number, program=f"P{number}", fit=Requirements(room.seats, (), ("F",))
         )
-    changes = tuple(Change(1, f"t{number}", room.id, None) for number, room in enumerate(wet))
-    return driver, Correct("c1", TERM, ANA, "flood", tuple(room.id for room in wet), (), changes)
+    changes = tuple(Change(1, f"t{number}", room.id, None) for number, room in enumerate(flooded_rooms))
+    return driver, Correct("c1", TERM, ANA, "flood", tuple(room.id for room in flooded_rooms), (), changes)
 
 
 def test_one_event_moves_all_requests_out_of_twelve_flooded_rooms() -> None:
-    driver, move = flooded(dry=12)
-    written = len(driver.events())
+    driver, move = flooded(dry_count=12)
+    batch_count = len(driver.events())
     assert [change.to for change in driver.do(move).changes] == [f"D{number:02}" for number in range(12)]
-    assert len(driver.events()) == written + 1
+    assert len(driver.events()) == batch_count + 1
     assert check_rooms(driver.batches) == []
 
 
-def test_if_one_of_them_had_no_room_nothing_changes_and_he_is_named() -> None:
-    driver, move = flooded(dry=11)
-    assert refused(driver, move) == ("NOT_FREE", "no other room with 75 seats is free for P11 instead of F11")
+def test_move_is_refused_and_names_the_program_that_would_have_no_room() -> None:
+    driver, move = flooded(dry_count=11)
+    assert refusal_of(driver, move) == ("NOT_FREE", "no other room with 75 seats is free for P11 instead of F11")
 
 
-def test_the_term_of_a_transaction_of_another_one_is_named(driver: Driver) -> None:
+def test_refusal_names_the_term_that_the_transaction_belongs_to(driver: Driver) -> None:
     driver.allocate("t3", 1, 0, term="2026-1")
-    code, reason = refused(driver, correct()._replace(changes=(Change(1, "t3", "A1", ""),)))
+    code, reason = refusal_of(driver, correct()._replace(changes=(Change(1, "t3", "A1", ""),)))
     assert code == "UNKNOWN_TRANSACTION" and reason is not None
     assert reason.endswith("is known in this term; it belongs to term 2026-1")
 
 
-def test_a_closed_term_is_corrected_no_more(driver: Driver) -> None:
+def test_correction_in_a_closed_term_is_refused(driver: Driver) -> None:
     driver.do(CloseTerm(TERM, ANA))
-    assert refused(driver, correct(("t1", "A1", "B1")))[0] == "TERM_CLOSED"
+    assert refusal_of(driver, correct(("t1", "A1", "B1")))[0] == "TERM_CLOSED"
 
 
 def test_more_changes_than_one_event_can_hold_are_refused() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     names = [f"{number:03d}{'中' * 190}" for number in range(120)]
     changes = [Change(1, name, driver.allocate(name, 1, 0).classrooms[0], "") for name in names]
-    code, reason = refused(driver, Correct("c1", TERM, ANA, "flood", changes=tuple(changes)))
+    code, reason = refusal_of(driver, Correct("c1", TERM, ANA, "flood", changes=tuple(changes)))
     assert (code, reason) == ("BAD_FIELD", "too many changes (cambios) for one event; send them in several messages")
     assert isinstance(driver.do(Correct("c1", TERM, ANA, "flood", changes=tuple(changes[:100]))), TermChangeResult)

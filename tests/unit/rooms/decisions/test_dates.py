@@ -60,9 +60,9 @@ class Campus(Driver):
         super().__init__(RoomsMachine(Catalog.listed(rooms), calendars={TERM: FALL}))
         self._ids = map(str, count())
 
-    def book(self, name, *hours, seats=30, weeks=(), **other):
-        fit = Requirements(seats, hours=hours_of(hours), weeks=weeks_of(weeks), **other)
-        self.reserve(name, 1, 0, fit=fit, program=name, program_id=int(next(self._ids)))
+    def book(self, name, *hours, seats=30, weeks=(), **fields):
+        requirements = Requirements(seats, hours=hours_of(hours), weeks=weeks_of(weeks), **fields)
+        self.reserve(name, 1, 0, fit=requirements, program=name, program_id=int(next(self._ids)))
         return self.accept(name).classrooms
 
     def command(self, **fields):
@@ -91,8 +91,8 @@ class Campus(Driver):
 
     def days_in(self, name, room):
         query = self.query
-        meetings = query.meetings(one for one in query.sections if one.program == name)
-        return [one.day for one in meetings if one.room == room]
+        meetings = query.meetings(section for section in query.sections if section.program == name)
+        return [meeting.day for meeting in meetings if meeting.room == room]
 
     def last_export(self):
         exporter = EventExporter()
@@ -105,14 +105,17 @@ def test_a_closure_from_wednesday_to_monday_moves_only_those_meetings():
     campus.close("A-1", FALL.periods(october(14), october(19)))
     assert campus.days_in("Algebra", "A-2") == [october(14), october(19)]
     assert len(campus.days_in("Algebra", "A-1")) == 16 * 2 - 1 - 2
-    assert [one.when.date_ranges() for one in campus.query.closures()] == [[(october(14), october(19))]]
+    assert [closure.when.date_ranges() for closure in campus.query.closures()] == [[(october(14), october(19))]]
 
 
-def test_after_two_closed_weeks_the_room_is_taken_as_before_even_if_the_term_is_extended():
+def test_section_returns_to_its_room_after_a_two_week_closure():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", TWO_WEEKS)
-    assert [(len(one["hours"]), one["weeks"]) for one in campus.last_export()["at"]] == [(5, ["7-8"]), (2, ["7"])]
+    assert [(len(period["hours"]), period["weeks"]) for period in campus.last_export()["at"]] == [
+        (5, ["7-8"]),
+        (2, ["7"]),
+    ]
     assert campus.days_in("Algebra", "A-2") == [october(day) for day in (12, 14, 19, 21)]
     assert campus.book("Talk", MO_WE[0], weeks=["9"]) == ("A-2",)
     assert campus.book("Closed", "TU 08:00-09:00", weeks=["8"]) == ("A-2",)
@@ -120,16 +123,16 @@ def test_after_two_closed_weeks_the_room_is_taken_as_before_even_if_the_term_is_
     assert campus.days_in("Algebra", "A-1")[-1] == date(2026, 12, 21)
 
 
-def test_a_short_closure_moves_one_whole_meeting_and_keeps_its_own_times():
+def test_short_closure_moves_only_the_overlapping_meeting():
     campus = Campus(40, 40)
     campus.book("Algebra", "TU 08:00-10:00", "TU 10:00-11:00")
     campus.close("A-1", FALL.periods(october(13), october(13), hours_of(["TU 09:00-09:30"])))
-    assert [one[1:4] for one in campus.query.meetings_on(october(13))] == [(480, 600, "A-2"), (600, 660, "A-1")]
+    assert [meeting[1:4] for meeting in campus.query.meetings_on(october(13))] == [(480, 600, "A-2"), (600, 660, "A-1")]
     assert campus.days_in("Algebra", "A-2") == [october(13)]
     assert campus.query.closures()[0].when.occurrences() == [(october(13), 540, 570)]
 
 
-def test_nobody_gets_a_room_on_a_holiday_within_a_closure():
+def test_closed_room_is_not_bookable_on_a_holiday():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", FALL.periods(date(2026, 9, 7), date(2026, 9, 11)))
@@ -146,7 +149,7 @@ def test_an_exam_gets_a_room_during_a_break_which_then_cannot_be_removed():
     assert refusal[2:4] == ("NOT_FREE", "room A-1 would be used on 2026-09-07 at 08:00 by Exam and Algebra")
 
 
-def test_a_room_that_is_closed_for_some_dates_is_no_remedy_for_a_denial():
+def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
     campus = Campus(40)
     campus.dates()
     campus.close("A-1", TWO_WEEKS)
@@ -157,7 +160,7 @@ def test_a_room_that_is_closed_for_some_dates_is_no_remedy_for_a_denial():
     assert (shortfall.blocked, shortfall.remedies) == ([(["A-1"], [40], [])], [])
 
 
-def test_a_swap_of_one_weekly_meeting_leaves_the_others():
+def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
     campus = Campus(40, 40)
     campus.book("Algebra", "MO 12:00-13:00", "WE 12:00-13:00")
     campus.book("Biology", "MO 12:00-13:30", "FR 12:00-13:00")
@@ -174,24 +177,24 @@ def test_a_section_that_outgrows_its_room_keeps_it_until_a_larger_one_is_free():
     campus = Campus(40, 70)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
-    grow = (Amendment(1, "Algebra", seats=62),)
-    assert campus.correct(amendments=grow).changes == ()
-    assert [(one.program, one.fit.seats) for one in campus.query.over_capacity()] == [("Algebra", 62)]
+    enlargement = (Amendment(1, "Algebra", seats=62),)
+    assert campus.correct(amendments=enlargement).changes == ()
+    assert [(section.program, section.fit.seats) for section in campus.query.over_capacity()] == [("Algebra", 62)]
     retry = campus.reserve("Algebra", 1, 0, fit=Requirements(30, hours=hours_of(MO_WE)), program_id=0)
     assert retry.status == "ACCEPTED"
     campus.do(Release("Biology", 1, ANA, "canceled"))
-    assert campus.correct(amendments=grow).changes == (Change(1, "Algebra", "A-1", "A-2"),)
+    assert campus.correct(amendments=enlargement).changes == (Change(1, "Algebra", "A-1", "A-2"),)
     assert campus.query.over_capacity() == []
 
 
-def test_new_hours_without_a_free_room_change_nothing():
+def test_amendment_to_hours_without_a_free_room_is_refused():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
-    before = campus.machine.to_plain()
+    state_before = campus.machine.to_plain()
     amendment = Amendment(1, "Algebra", hours=hours_of(["FR 09:00-11:00"]))
     assert campus.correct(amendments=(amendment,), allow_unplaced=True).code == "NOT_FREE"
-    assert campus.machine.to_plain() == before
+    assert campus.machine.to_plain() == state_before
     campus.correct(amendments=(amendment, Amendment(1, "Biology", hours=hours_of(MO_WE))))
     assert {day.weekday() for day in campus.days_in("Algebra", "A-1")} == {4}
 
@@ -205,7 +208,7 @@ def test_a_section_without_a_room_gets_one_at_its_new_hours():
     assert len(campus.days_in("Algebra", "A-1")) == 16
 
 
-def test_the_holder_of_a_whole_week_moves_for_one_day():
+def test_all_week_allocation_can_be_moved_for_one_day():
     campus = Campus(40, 40)
     campus.book("Office")
     campus.correct(changes=(Change(1, "Office", "A-1", None),), at=FALL.periods(october(14), october(14)))
@@ -213,17 +216,17 @@ def test_the_holder_of_a_whole_week_moves_for_one_day():
     assert campus.book("Vote", "WE 08:00-18:00", weeks=["7"]) == ("A-1",)
 
 
-def test_a_stale_form_moves_nobody():
+def test_correction_based_on_stale_placements_is_refused():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
-    shown = tuple(campus.query.changes_to_vacate(["A-1"], TWO_WEEKS))
+    stale_changes = tuple(campus.query.changes_to_vacate(["A-1"], TWO_WEEKS))
     campus.correct(changes=(Change(1, "Algebra", "A-1", "A-3"),), at=TWO_WEEKS)
-    assert campus.correct(closes=("A-1",), changes=shown, at=TWO_WEEKS).code == "OVERTAKEN"
+    assert campus.correct(closes=("A-1",), changes=stale_changes, at=TWO_WEEKS).code == "OVERTAKEN"
     assert campus.days_in("Biology", "A-2") == []
 
 
-def test_rooms_are_chosen_per_meeting_then_per_date_and_the_rest_can_stay_unplaced():
+def test_closure_relocates_meetings_by_date_and_leaves_the_rest_unplaced():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
@@ -233,24 +236,26 @@ def test_rooms_are_chosen_per_meeting_then_per_date_and_the_rest_can_stay_unplac
     changes = tuple(campus.query.changes_to_vacate(["A-1"], TWO_WEEKS))
     command = campus.command(closes=("A-1",), at=TWO_WEEKS, changes=changes, allow_unplaced=True)
     preview = preview_correction(campus.machine, command)
-    shown = preview_correction(campus.machine, command._replace(changes=preview.answer.changes))
-    assert campus.do(command) == preview.answer == shown.answer
+    second_preview = preview_correction(campus.machine, command._replace(changes=preview.answer.changes))
+    assert campus.do(command) == preview.answer == second_preview.answer
     assert campus.days_in("Algebra", "A-2") == [october(12), october(19), october(21)]
-    unplaced = [one.unplaced.date_ranges() for one in campus.query.unplaced()]
+    unplaced = [section.unplaced.date_ranges() for section in campus.query.unplaced()]
     assert unplaced == [[(october(14), october(14))], [(october(16), october(16))]]
-    assert [one.unplaced for one in preview.sections] == [one.unplaced for one in campus.query.unplaced()]
+    assert [section.unplaced for section in preview.sections] == [
+        section.unplaced for section in campus.query.unplaced()
+    ]
     campus.do(Release("Exam", 1, ANA, "canceled"))
     campus.correct(changes=(PlacementChange(1, "Algebra", "", None),))
-    assert [one.program for one in campus.query.unplaced()] == ["Biology"]
+    assert [section.program for section in campus.query.unplaced()] == ["Biology"]
 
 
 def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
-    before = campus.machine.inventory.terms[TERM].to_plain()
+    state_before = campus.machine.inventory.terms[TERM].to_plain()
     campus.close("A-1", TWO_WEEKS)
     campus.undo()
-    assert campus.machine.inventory.terms[TERM].to_plain() == before
+    assert campus.machine.inventory.terms[TERM].to_plain() == state_before
     campus.correct(changes=(Change(1, "Algebra", "A-1", "A-2"),), at=TWO_WEEKS)
     campus.book("Exam", MO_WE[0], weeks=["8"])
     with pytest.raises(UndoRefused, match="gave room A-1 to Exam") as refusal:
@@ -259,13 +264,13 @@ def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts()
 
 
 @pytest.mark.parametrize("at", [(), (Period(),), (Period(weeks=weeks_of(["30"])),)])
-def test_an_empty_set_of_times_is_not_the_whole_term(at):
+def test_closure_for_an_empty_period_is_rejected(at):
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     assert campus.correct(closes=("A-2",), at=at).code == "BAD_FIELD"
 
 
-def test_dates_without_the_given_hours_name_the_date_that_was_probably_meant():
+def test_invalid_date_range_suggests_the_likely_date():
     with pytest.raises(InvalidDates, match="2026-10-12 is a Monday, not a Friday; did you mean 2026-10-16"):
         FALL.periods(october(12), october(12), hours_of(["FR 12:00-13:00"]))
     with pytest.raises(InvalidDates, match="is before the start date") as error:
@@ -273,16 +278,16 @@ def test_dates_without_the_given_hours_name_the_date_that_was_probably_meant():
     assert error.value.suggestion == october(23)
 
 
-def test_weeks_begin_on_sunday_if_the_term_does():
+def test_weeks_start_on_sunday_if_the_term_starts_on_a_sunday():
     calendar = TermCalendar(date(2026, 8, 30), date(2026, 12, 20))
     assert [calendar.date_of(week, 0) for week in (1, 3)] == [date(2026, 8, 31), date(2026, 9, 14)]
     assert (calendar.date_of(1, 6), calendar.week_of(date(2026, 9, 6))) == (date(2026, 8, 30), 2)
 
 
-def test_breaks_are_added_within_the_term_and_week_one_is_fixed_by_limited_corrections():
+def test_breaks_must_lie_in_the_term_and_a_dated_closure_pins_week_one():
     campus = Campus(40)
     assert isinstance(campus.dates(pauses=(("2026-11-23", "2026-11-27", "Recess"),)), TermChangeResult)
-    assert [one["name"] for one in campus.last_export()["pauses"]] == ["Labor Day", "Recess"]
+    assert [pause["name"] for pause in campus.last_export()["pauses"]] == ["Labor Day", "Recess"]
     assert campus.dates(pauses=(("2027-01-01", "2027-01-01", "New Year"),)).code == "BAD_FIELD"
     assert campus.dates(drops=("2026-11-24",)).code == "BAD_FIELD"
     campus.close("A-1", TWO_WEEKS)
@@ -290,7 +295,7 @@ def test_breaks_are_added_within_the_term_and_week_one_is_fixed_by_limited_corre
     assert isinstance(campus.dates(first="2026-09-02"), TermChangeResult)
 
 
-def test_week_one_is_fixed_by_a_booking_for_one_date_but_not_by_weekly_meetings():
+def test_single_date_booking_pins_week_one_but_weekly_meetings_do_not():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     assert isinstance(campus.dates(first="2026-08-24"), TermChangeResult)
@@ -306,7 +311,7 @@ def test_the_checker_reports_dates_that_shift_a_booking(monkeypatch):
     campus.book("Exam", "WE 10:00-12:00", weeks=["7"])
     monkeypatch.setattr("projections.rooms.decisions.term_dates._moved_week_one_reason", lambda *_: None)
     campus.dates(first="2026-08-24")
-    assert [one.rule for one in check_rooms(campus.batches)] == ["calendar"]
+    assert [violation.rule for violation in check_rooms(campus.batches)] == ["calendar"]
 
 
 def test_configured_dates_do_not_change_the_receipt_of_opening_a_term():
@@ -318,23 +323,23 @@ def test_configured_dates_do_not_change_the_receipt_of_opening_a_term():
 
 
 def test_a_request_outside_the_term_is_refused():
-    fit = Requirements(hours=hours_of(MO_WE), weeks=weeks_of(["17"]))
-    assert Campus(40).reserve("late", 1, 0, fit=fit).code == "BAD_FIELD"
+    requirements = Requirements(hours=hours_of(MO_WE), weeks=weeks_of(["17"]))
+    assert Campus(40).reserve("late", 1, 0, fit=requirements).code == "BAD_FIELD"
 
 
-def test_a_faculty_cannot_move_into_a_room_kept_for_another():
+def test_faculty_cannot_move_into_another_facultys_restricted_room():
     campus = Campus(40)
-    kept = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
-    campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, kept), ANA))
+    restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
+    campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
     assert campus.correct(actor="faculty:1", changes=(Change(1, "Algebra", "A-1", "B-1"),)).code == "FORBIDDEN"
 
 
 @pytest.mark.parametrize("at", [None, TWO_WEEKS])
-def test_a_faculty_cannot_extend_its_use_of_a_room_kept_for_another(at):
+def test_faculty_cannot_extend_its_use_of_another_facultys_restricted_room(at):
     campus = Campus(40)
-    kept = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
-    campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, kept), ANA))
+    restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
+    campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
     campus.book("Botany", "FR 08:00-10:00")
     campus.correct(changes=(Change(1, "Algebra", "A-1", "B-1"),), at=at)
@@ -349,7 +354,7 @@ def test_a_faculty_cannot_extend_its_use_of_a_room_kept_for_another(at):
     if at is None:
         assert amend("MO 08:00-10:00", "FR 08:00-10:00", exact=True).code == "FORBIDDEN"
     amend("TU 08:00-10:00")
-    assert [one.room for one in campus.query.sections[0].placements] == ["A-1"]
+    assert [placement.room for placement in campus.query.sections[0].placements] == ["A-1"]
 
 
 def test_corrections_of_a_faculty_cannot_use_up_the_transaction_quota():
@@ -363,7 +368,7 @@ def test_corrections_of_a_faculty_cannot_use_up_the_transaction_quota():
     assert campus.correct(actor="faculty:1", changes=(Change(1, "Algebra", "A-1", ""),)).changes
 
 
-def test_a_room_cannot_be_divided_into_ever_more_pieces():
+def test_number_of_distinct_time_boundaries_per_room_is_limited():
     campus = Campus(40, 40, 40)
     campus.book("Archive")
 
@@ -392,7 +397,7 @@ def test_the_search_for_rooms_on_single_dates_is_bounded(monkeypatch):
 
 
 @pytest.mark.parametrize("change", ["week 1", "list of rooms"])
-def test_undo_never_closes_another_room_or_other_dates(change):
+def test_undo_is_refused_after_week_one_or_the_room_list_changed(change):
     campus = Campus(40, 40)
     rooms = campus.machine.settings.catalog.rooms
     campus.do(OpenTerm("open", TERM, rooms, ANA))
@@ -403,7 +408,7 @@ def test_undo_never_closes_another_room_or_other_dates(change):
         campus.undo()
 
 
-def test_events_use_the_lowest_version_that_holds_them():
+def test_events_use_the_lowest_version_that_can_represent_them():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00", also=("BIOL 3560 B",))
@@ -411,12 +416,15 @@ def test_events_use_the_lowest_version_that_holds_them():
     campus.undo()
     campus.close("A-1", TWO_WEEKS)
     assert [entry.version for entry in campus.events("Reserved", "Corrected")] == [3, 5, 1, 1, 2]
-    assert [one.program for one in RequestQuery(campus.history).search(program="biol 3560")] == ["Biology"]
+    assert [lifecycle.program for lifecycle in RequestQuery(campus.history).search(program="biol 3560")] == ["Biology"]
 
 
 def test_utilization_is_prorated_over_the_dates():
     campus = Campus(40, 40)
     campus.book("Algebra", "TU 08:00-10:00")
     campus.close("A-1", TWO_WEEKS)
-    use = UtilizationQuery(campus.history, TERM).by_room().values()
-    assert [(one.used, one.open) for one in use] == [(120 * 14 // 16, 3_600 * 14 // 16), (120 * 2 // 16, 3_600)]
+    usages = UtilizationQuery(campus.history, TERM).by_room().values()
+    assert [(usage.used, usage.open) for usage in usages] == [
+        (120 * 14 // 16, 3_600 * 14 // 16),
+        (120 * 2 // 16, 3_600),
+    ]

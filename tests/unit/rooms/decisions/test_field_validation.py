@@ -1,4 +1,4 @@
-"""Names that are what they look like, and sentences that name fields so that people and clients know them."""
+"""Validation of names, and the wording and length of refusal reasons."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermO
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
-NOT_NAMES = [
+INVALID_NAMES = [
     "", " ", "  ", " 2025-2", "2025-2 ", "a\nb", "a\x00b", "\x7f", "a\u202eb", "a\u200bb", "\ufeffa", "a\u2028b",
     "a\u2029b", "a\u00a0b", "\ud800", "x" * 201, "Biologi\u0301a", "\u3164", "\u2615\ufe0f", "\u0301a",
 ]  # fmt: skip
@@ -27,19 +27,19 @@ def driver() -> Driver:
     return Driver(RoomsMachine(default_catalog()))
 
 
-@pytest.mark.parametrize("text", NOT_NAMES)
+@pytest.mark.parametrize("text", INVALID_NAMES)
 @pytest.mark.parametrize(("argument", "field"), FIELDS, ids=[field for _, field in FIELDS])
-def test_names_that_deceive_are_refused(driver: Driver, argument: str, field: str, text: str) -> None:
+def test_blank_overlong_or_deceptive_name_is_rejected(driver: Driver, argument: str, field: str, text: str) -> None:
     if (argument, text) == ("faculty", ""):
-        return  # it need not say its name
+        return  # the faculty's name is optional
     names: dict[str, Any] = {argument: text}
-    refused = driver.do(request("t1", 1, 0)._replace(**names))
-    assert (refused.status, refused.code) == ("INVALID", "BAD_FIELD")
-    assert field in refused.reason
+    refusal = driver.do(request("t1", 1, 0)._replace(**names))
+    assert (refusal.status, refusal.code) == ("INVALID", "BAD_FIELD")
+    assert field in refusal.reason
     assert driver.batches == []
 
 
-def test_a_sentence_names_a_field_in_english_and_as_it_is_on_the_wire(driver: Driver) -> None:
+def test_reason_gives_a_fields_english_and_wire_names(driver: Driver) -> None:
     assert driver.reserve("t1", 1, 0, term=" ").reason.startswith("term (semester) must be ")
     assert driver.reserve("t1", 1, 0, program="\u2615\ufe0f").reason == (
         "program (programa) must be 1 to 200 printable characters without a space at either end "
@@ -51,13 +51,13 @@ def test_a_sentence_names_a_field_in_english_and_as_it_is_on_the_wire(driver: Dr
     assert driver.reserve("t1", 1_001, 0).reason.startswith("classrooms (salones) must be 0 to 1000")
 
 
-def test_a_conflict_says_what_differs(driver: Driver) -> None:
+def test_conflict_reason_lists_the_fields_that_differ(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
-    held = driver.reserve("t1", 8, 2, program_id=9).reason
+    held_reason = driver.reserve("t1", 8, 2, program_id=9).reason
     driver.accept("t1")
-    ended = driver.reserve("t1", 7, 3, term="2026-1", partial=True).reason
-    assert held == "this id was already used with different values for program_id, classrooms (salones)"
-    assert ended == (
+    confirmed_reason = driver.reserve("t1", 7, 3, term="2026-1", partial=True).reason
+    assert held_reason == "this id was already used with different values for program_id, classrooms (salones)"
+    assert confirmed_reason == (
         "this id was already used with different values for term (semester), labs (laboratorios), partial (parcial)"
     )
 
@@ -65,15 +65,15 @@ def test_a_conflict_says_what_differs(driver: Driver) -> None:
 LONG = "x" * TEXT_CHARS_MAX
 
 
-def test_a_conflict_in_everything_is_said_in_one_reason(driver: Driver) -> None:
+def test_conflict_in_every_field_fits_the_reason_length_limit(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
-    fit = Requirements(30, ("a",), ("b",), (96, 108), "01", 1)
-    conflict = driver.reserve("t1", 8, 3, program_id=2, term="2026-1", partial=True, fit=fit)
+    requirements = Requirements(30, ("a",), ("b",), (96, 108), "01", 1)
+    conflict = driver.reserve("t1", 8, 3, program_id=2, term="2026-1", partial=True, fit=requirements)
     assert conflict.code == "CONFLICT"
     assert len(conflict.reason) <= TEXT_CHARS_MAX
 
 
-def test_a_refused_term_is_named_and_so_are_those_that_there_are() -> None:
+def test_term_refusal_names_the_term_and_the_available_terms() -> None:
     driver = Driver(RoomsMachine(default_catalog(), terms=frozenset({"2026-1", "2025-2"})))
     assert driver.do(CloseTerm("2025-2", "operator:ana")).reason == "no term (semester) 2025-2 was ever opened"
     driver.reserve("t1", 1, 0)
@@ -89,13 +89,13 @@ def test_a_refused_term_is_named_and_so_are_those_that_there_are() -> None:
 
 
 @pytest.mark.parametrize("terms", [{LONG}, {f"{number:0190}" for number in range(3)}, set(map(str, range(1_000)))])
-def test_a_sentence_about_a_term_is_no_longer_than_a_reason(terms: set[str]) -> None:
+def test_reason_with_long_term_names_is_truncated_to_the_limit(terms: set[str]) -> None:
     driver = Driver(RoomsMachine(default_catalog(), terms=frozenset(terms)))
     for term in (LONG[1:], "y" * 60, "2025-1"):
         reason = driver.reserve("t1", 1, 0, term=term).reason
         assert term[:59] in reason
         assert len(reason) <= TEXT_CHARS_MAX
-        assert reason.endswith("…"), "there are more than it has room for"
+        assert reason.endswith("…"), "the list of terms is truncated"
     driver = Driver(RoomsMachine(default_catalog()))
     for number, term in enumerate(sorted(terms)[:40]):
         driver.reserve(f"t{number}", 1, 0, term=term)
@@ -105,10 +105,10 @@ def test_a_sentence_about_a_term_is_no_longer_than_a_reason(terms: set[str]) -> 
     assert len(driver.reserve("again", 1, 0, term=sorted(terms)[0]).reason) <= TEXT_CHARS_MAX
 
 
-def test_an_older_log_with_such_names_folds_and_its_transactions_keep_their_answers(driver: Driver) -> None:
-    """What was written before names were looked at goes on: the transaction, its term, its program."""
-    first = driver.reserve("t1", 1, 0)
-    older = Driver(RoomsMachine(default_catalog()))
+def test_old_log_with_invalid_names_replays_and_answers_retries(driver: Driver) -> None:
+    """Transactions, terms and programs logged before names were validated keep working."""
+    first_proposal = driver.reserve("t1", 1, 0)
+    old_driver = Driver(RoomsMachine(default_catalog()))
     [adopted] = driver.events("CatalogAdopted")
     reserved = driver.machine.inventory.holds.find(1, "t1")
     assert reserved is not None
@@ -119,13 +119,13 @@ def test_an_older_log_with_such_names_folds_and_its_transactions_keep_their_answ
         event_of(ProgramRegistered(1, 1, ""), "faculty:1", " t1"),
         event_of(reserved.reserved, "faculty:1", " t1"),
     ):
-        older.commit("rooms", event)
-    again = older.reserve(" t1", 1, 0, term=" 2025-2")
-    assert isinstance(again, Proposal)
-    assert again.classrooms == first.classrooms
-    assert older.accept(" t1").status == "ACCEPTED"
-    assert older.reserve(" t1", 1, 0, term=" 2025-2").status == "ACCEPTED"
-    assert isinstance(older.reserve("t2", 1, 0, term=" 2025-2"), Proposal), "the term is open"
-    assert older.reserve(" t3", 1, 0, term=" 2025-2").code == "BAD_FIELD"
-    *_, replayed = replays(older.machine, older.batches)
-    assert replayed.to_plain() == older.machine.to_plain()
+        old_driver.commit("rooms", event)
+    retry = old_driver.reserve(" t1", 1, 0, term=" 2025-2")
+    assert isinstance(retry, Proposal)
+    assert retry.classrooms == first_proposal.classrooms
+    assert old_driver.accept(" t1").status == "ACCEPTED"
+    assert old_driver.reserve(" t1", 1, 0, term=" 2025-2").status == "ACCEPTED"
+    assert isinstance(old_driver.reserve("t2", 1, 0, term=" 2025-2"), Proposal), "the term is open"
+    assert old_driver.reserve(" t3", 1, 0, term=" 2025-2").code == "BAD_FIELD"
+    *_, replayed = replays(old_driver.machine, old_driver.batches)
+    assert replayed.to_plain() == old_driver.machine.to_plain()

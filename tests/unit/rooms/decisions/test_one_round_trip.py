@@ -15,7 +15,13 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, request
 
-FITS = (None, None, Requirements(), Requirements(25), Requirements(hours=hours_of(["MO 08:00-09:50"]), group="02"))
+REQUIREMENTS = (
+    None,
+    None,
+    Requirements(),
+    Requirements(25),
+    Requirements(hours=hours_of(["MO 08:00-09:50"]), group="02"),
+)
 
 
 def new_driver() -> Driver:
@@ -25,24 +31,24 @@ def new_driver() -> Driver:
 
 @pytest.mark.parametrize("seed", range(5))
 def test_results_and_events_equal_those_of_the_full_exchange(seed):
-    draw, short, full = random.Random(seed), new_driver(), new_driver()
+    rng, one_trip_driver, two_trip_driver = random.Random(seed), new_driver(), new_driver()
     statuses = set()
     for number in range(60):
         reserve = request(
-            f"t{number}", draw.randint(1, 4), draw.randint(0, 2), partial=draw.random() < 0.4, fit=draw.choice(FITS)
+            f"t{number}", rng.randint(1, 4), rng.randint(0, 2), partial=rng.random() < 0.4, fit=rng.choice(REQUIREMENTS)
         )
-        expected = full.do(reserve)
+        expected = two_trip_driver.do(reserve)
         if isinstance(expected, Proposal):
-            expected = full.accept(reserve.transaction_id)
-        assert short.do(reserve._replace(accept=True)) == expected
+            expected = two_trip_driver.accept(reserve.transaction_id)
+        assert one_trip_driver.do(reserve._replace(accept=True)) == expected
         statuses.add(expected.status)
-        if expected.status == "ACCEPTED" and draw.random() < 0.6:
-            for driver in (short, full):
+        if expected.status == "ACCEPTED" and rng.random() < 0.6:
+            for driver in (one_trip_driver, two_trip_driver):
                 driver.do(Release(reserve.transaction_id, 1, "faculty:1", ""))
-    assert {"ACCEPTED", "DENIED"} <= statuses and short.events("AlertRaised")
-    assert [entry[1:] for entry in short.events()] == [entry[1:] for entry in full.events()]
-    assert short.machine.to_plain() == full.machine.to_plain()
-    assert check_rooms(short.batches) == []
+    assert {"ACCEPTED", "DENIED"} <= statuses and one_trip_driver.events("AlertRaised")
+    assert [entry[1:] for entry in one_trip_driver.events()] == [entry[1:] for entry in two_trip_driver.events()]
+    assert one_trip_driver.machine.to_plain() == two_trip_driver.machine.to_plain()
+    assert check_rooms(one_trip_driver.batches) == []
 
 
 def test_the_result_and_every_retry_refer_to_the_confirmed_event():

@@ -1,4 +1,4 @@
-"""Catalogs: order, identity, and what is refused in which words."""
+"""Catalogs: room order, catalog ids and validation messages."""
 
 from __future__ import annotations
 
@@ -20,34 +20,34 @@ def test_the_default_has_ten_buildings_of_38_classrooms_and_6_labs() -> None:
     assert len(set(catalog.ids)) == 440
 
 
-def test_the_order_of_rooms_does_not_matter() -> None:
+def test_catalog_id_does_not_depend_on_room_order() -> None:
     rooms = list(default_catalog().rooms)
     random.Random(5).shuffle(rooms)
     assert Catalog.of(rooms).rooms == default_catalog().rooms
     assert Catalog.of(rooms).catalog_id == default_catalog().catalog_id
 
 
-def test_one_seat_more_is_another_catalog() -> None:
+def test_changed_capacity_changes_the_catalog_id() -> None:
     rooms = list(default_catalog().rooms)
     rooms[7] = rooms[7]._replace(seats=rooms[7].seats + 1)
     assert Catalog.of(rooms).catalog_id != default_catalog().catalog_id
 
 
-def test_sets_of_rooms_agree_with_the_rooms() -> None:
+def test_bit_masks_agree_with_the_room_list() -> None:
     catalog = default_catalog()
     for position, room in enumerate(catalog.rooms):
         building = catalog.buildings[catalog.building_at[position]]
         assert building.name == room.building
-        side = building.labs if room.kind == "lab" else building.classrooms
-        assert side >> (position - building.base) & 1
+        kind_mask = building.labs if room.kind == "lab" else building.classrooms
+        assert kind_mask >> (position - building.base) & 1
         assert bool(catalog.labs & catalog.bits[position]) == (room.kind == "lab")
     assert catalog.mask(range(440)) == catalog.every == catalog.classrooms | catalog.labs
 
 
-def test_a_catalog_of_the_first_releases_fields_is_whole() -> None:
+def test_catalog_can_be_built_from_the_first_releases_fields() -> None:
     catalog = default_catalog()
-    first = [getattr(catalog, field.name) for field in fields(Catalog)[:11]]
-    assert Catalog(*first).building_from == catalog.building_from
+    released_fields = [getattr(catalog, field.name) for field in fields(Catalog)[:11]]
+    assert Catalog(*released_fields).building_from == catalog.building_from
 
 
 def test_rows_become_a_catalog() -> None:
@@ -59,7 +59,7 @@ def test_rows_become_a_catalog() -> None:
 
 
 @pytest.mark.parametrize(
-    ("row", "words"),
+    ("row", "message"),
     [
         ({"id": ""}, "row 2: id must be 1 to 200 printable characters"),
         ({"kind": "gym"}, "row 2: kind is 'gym', it must be one of classroom, lab"),
@@ -71,14 +71,14 @@ def test_rows_become_a_catalog() -> None:
         ({"id": "C1\ufe0f"}, "row 2: id must be 1 to 200 printable characters without a space at either end (U+FE0F "),
     ],
 )
-def test_a_row_at_fault_is_named(row: dict[str, str], words: str) -> None:
-    good = {"id": "C1", "kind": "classroom", "building": "B", "seats": "40"}
-    with pytest.raises(CatalogInvalid) as refused:
-        parse_rooms([good, good | {"id": "C2"} | row])
-    assert any(problem.startswith(words) for problem in refused.value.problems)
+def test_invalid_row_is_reported_with_its_number_and_field(row: dict[str, str], message: str) -> None:
+    valid_row = {"id": "C1", "kind": "classroom", "building": "B", "seats": "40"}
+    with pytest.raises(CatalogInvalid) as error:
+        parse_rooms([valid_row, valid_row | {"id": "C2"} | row])
+    assert any(problem.startswith(message) for problem in error.value.problems)
 
 
-def test_a_room_has_one_spelling() -> None:
+def test_room_names_are_normalized_to_nfc() -> None:
     row = {"kind": "lab", "building": "Educacio\u0301n", "seats": "20"}
     [room] = parse_rooms([row | {"id": "Biologi\u0301a"}]).rooms
     assert (room.id, room.building) == ("Biolog\u00eda", "Educaci\u00f3n")
@@ -92,7 +92,7 @@ def test_a_missing_column_is_named() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rooms", "words"),
+    ("rooms", "message"),
     [
         ([], "1 to 2048 rooms"),
         ([Room(f"{n}", "lab", "B", 1) for n in range(2_049)], "1 to 2048 rooms"),
@@ -101,25 +101,25 @@ def test_a_missing_column_is_named() -> None:
     ],
     ids=["none", "rooms", "buildings", "bytes"],
 )
-def test_a_catalog_beyond_the_bounds_is_refused(rooms: list[Room], words: str) -> None:
-    with pytest.raises(CatalogInvalid, match=words):
+def test_empty_or_oversized_catalog_is_rejected(rooms: list[Room], message: str) -> None:
+    with pytest.raises(CatalogInvalid, match=message):
         Catalog.of(rooms)
 
 
-def test_labels_and_joined_rooms_survive_the_event() -> None:
+def test_labels_and_joined_rooms_round_trip_through_event_rows() -> None:
     catalog = Catalog.of(reversed(LABELLED.rooms))
     assert catalog.rooms == LABELLED.rooms
-    again = Catalog.from_rows(catalog.rows)
-    assert (again.rooms, again.catalog_id, again.bits) == (catalog.rooms, catalog.catalog_id, catalog.bits)
+    decoded = Catalog.from_rows(catalog.rows)
+    assert (decoded.rooms, decoded.catalog_id, decoded.bits) == (catalog.rooms, catalog.catalog_id, catalog.bits)
 
 
-def test_a_joined_room_takes_its_parts_and_counts_as_none() -> None:
+def test_joined_room_covers_its_parts_and_is_not_counted_in_totals() -> None:
     assert (LABELLED.total, LABELLED.labs_total, LABELLED.classrooms) == (5, 1, 0b01111)
     assert LABELLED.mask((LABELLED.ids.index("A1+A2"),)) == 0b00011
 
 
 @pytest.mark.parametrize(
-    ("parts", "words"),
+    ("parts", "message"),
     [
         (("A1", "C9"), "part 'C9' of joined room 'X' is not a single room in the list"),
         (("A1", "A1+A2"), "part 'A1.A2' of joined room 'X' is not a single room"),
@@ -127,37 +127,41 @@ def test_a_joined_room_takes_its_parts_and_counts_as_none() -> None:
         (("A1", "A1"), "'X' needs two or more different parts"),
     ],
 )
-def test_a_joined_room_is_made_of_single_rooms_of_its_kind(parts: tuple[str, ...], words: str) -> None:
-    with pytest.raises(CatalogInvalid, match=words):
+def test_a_joined_room_is_made_of_single_rooms_of_its_kind(parts: tuple[str, ...], message: str) -> None:
+    with pytest.raises(CatalogInvalid, match=message):
         Catalog.of([*LABELLED.rooms, Room("X", "classroom", "A", 1, (), parts)])
 
 
 def test_2048_rooms_with_five_labels_fit_one_event() -> None:
-    words = [f"equipment {n}" for n in range(100)]
+    labels = [f"equipment {n}" for n in range(100)]
     rooms = [
-        Room(f"B{n // 50:02}-{n:04}", "classroom", f"Edificio {n // 50}", 40, tuple(words[n % 90 : n % 90 + 5]))
+        Room(f"B{n // 50:02}-{n:04}", "classroom", f"Edificio {n // 50}", 40, tuple(labels[n % 90 : n % 90 + 5]))
         for n in range(2_048)
     ]
     assert set(Catalog.from_rows(Catalog.of(rooms).rows).rooms) == set(rooms)
 
 
 def test_a_new_list_keeps_the_positions_of_known_rooms() -> None:
-    listed = [room for room in LABELLED.rooms if room.id in ("A2", "A3", "B2")]
-    second = LABELLED.relisted(Catalog.of([*listed, Room("A0", "classroom", "A", 9)]))
-    assert second.ids == (*LABELLED.ids, "A0")
-    assert second.names(tuple(sorted(second.missing))) == ("A1", "B1", "A1+A2")
-    assert (second.total, second.classrooms, second.labs) == (4, 0b1000110, 0b0010000)
-    assert [room.id for room in second.offered] == ["A2", "A3", "B2", "A0"]
-    again = Catalog.from_rows(second.rows)
-    assert (again.missing, again.buildings, again.catalog_id) == (second.missing, second.buildings, second.catalog_id)
+    remaining_rooms = [room for room in LABELLED.rooms if room.id in ("A2", "A3", "B2")]
+    relisted_catalog = LABELLED.relisted(Catalog.of([*remaining_rooms, Room("A0", "classroom", "A", 9)]))
+    assert relisted_catalog.ids == (*LABELLED.ids, "A0")
+    assert relisted_catalog.names(tuple(sorted(relisted_catalog.missing))) == ("A1", "B1", "A1+A2")
+    assert (relisted_catalog.total, relisted_catalog.classrooms, relisted_catalog.labs) == (4, 0b1000110, 0b0010000)
+    assert [room.id for room in relisted_catalog.offered] == ["A2", "A3", "B2", "A0"]
+    decoded = Catalog.from_rows(relisted_catalog.rows)
+    assert (decoded.missing, decoded.buildings, decoded.catalog_id) == (
+        relisted_catalog.missing,
+        relisted_catalog.buildings,
+        relisted_catalog.catalog_id,
+    )
 
 
-def test_the_search_finds_rooms_of_a_building_that_are_far_apart() -> None:
-    first = Catalog.of(
+def test_policy_finds_a_buildings_room_that_a_later_list_appended() -> None:
+    first_catalog = Catalog.of(
         [Room("A1", "classroom", "A", 1), Room("B1", "classroom", "B", 1), Room("B2", "classroom", "B", 1)]
     )
-    second = first.relisted(Catalog.of([*first.rooms, Room("A2", "classroom", "A", 1)]))
-    free = second.every ^ second.mask((0,))
-    chosen = whole_then_mobile(second, free, 1, 0, partial=False)
-    assert chosen is not None
-    assert second.names(chosen.classrooms) == ("A2",)
+    relisted_catalog = first_catalog.relisted(Catalog.of([*first_catalog.rooms, Room("A2", "classroom", "A", 1)]))
+    free = relisted_catalog.every ^ relisted_catalog.mask((0,))
+    selection = whole_then_mobile(relisted_catalog, free, 1, 0, partial=False)
+    assert selection is not None
+    assert relisted_catalog.names(selection.classrooms) == ("A2",)

@@ -1,4 +1,4 @@
-"""Which spellings are taken for the same name."""
+"""Which spellings count as the same name."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from projections.rooms.domain.name_matching import are_alike, spelling, term_spe
 
 
 @pytest.mark.parametrize(
-    ("one", "other"),
+    ("name", "other_name"),
     [
         ("Ingeniería Civil", "INGENIERIA  civil"),
         ("Bloque A – 201", "bloque a-201"),
@@ -18,13 +18,13 @@ from projections.rooms.domain.name_matching import are_alike, spelling, term_spe
         ("cit1000: Programación", "CIT1000"),
     ],
 )
-def test_names_that_people_mix_up_are_alike(one: str, other: str) -> None:
-    assert are_alike(one, other)
-    assert are_alike(other, one)
+def test_spelling_variants_of_a_name_match(name: str, other_name: str) -> None:
+    assert are_alike(name, other_name)
+    assert are_alike(other_name, name)
 
 
 @pytest.mark.parametrize(
-    ("one", "other"),
+    ("name", "other_name"),
     [
         ("Medicina", "Medicina Veterinaria"),
         ("CIT1000", "CIT10001 Redes"),
@@ -33,11 +33,11 @@ def test_names_that_people_mix_up_are_alike(one: str, other: str) -> None:
         ("Física I", "Física 1"),
     ],
 )
-def test_other_names_are_not(one: str, other: str) -> None:
-    assert not are_alike(one, other)
+def test_distinct_names_do_not_match(name: str, other_name: str) -> None:
+    assert not are_alike(name, other_name)
 
 
-def test_only_a_term_may_end_in_roman_numerals() -> None:
+def test_trailing_roman_numerals_are_normalized_in_term_names() -> None:
     assert term_spelling("2026-II") == term_spelling("2026 - 2") == "2026-2"
     assert term_spelling("2026-III") == "2026-3"
     assert term_spelling("Hawaii") == spelling("Hawaii")

@@ -1,4 +1,4 @@
-"""A tuple with added fields is longer than its release only while it uses one of them."""
+"""A tuple keeps its released length until one of its newer fields is set."""
 
 import pickle
 
@@ -14,8 +14,8 @@ def test_unused_fields_are_left_out_but_readable():
     assert (record.at, record.amendments, record._asdict()["closures"]) == (None, (), ())
 
 
-def test_replace_adds_and_removes_them():
-    limited = Corrected(*RELEASED)._replace(at=(((), 3),))
-    assert limited == (*RELEASED, (((), 3),), (), ())
-    assert limited._replace(reason="paint").at == (((), 3),)
-    assert limited._replace(at=None) == RELEASED
+def test_replace_adds_and_removes_newer_fields():
+    extended_record = Corrected(*RELEASED)._replace(at=(((), 3),))
+    assert extended_record == (*RELEASED, (((), 3),), (), ())
+    assert extended_record._replace(reason="paint").at == (((), 3),)
+    assert extended_record._replace(at=None) == RELEASED

@@ -1,4 +1,4 @@
-"""What an export says of every event."""
+"""The exported form of each event."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_sequence_numbers_have_no_gaps_and_every_line_the_same_fields(lines: lis
     assert {len(str(line["hash"])) for line in lines} == {64}
 
 
-def test_a_reservation_is_spelled_out(lines: list[dict[str, object]]) -> None:
+def test_reserved_event_is_exported_with_room_and_program_names(lines: list[dict[str, object]]) -> None:
     assert body(lines, "Reserved") == {
         "transaction_id": TRANSACTION, "faculty_id": 3, "program_id": 1, "program": "Sistemas", "term": "2025-2",
         "asked": {"classrooms": 2, "labs": 1}, "partial": False, "policy": "whole-then-mobile/1",
@@ -53,7 +53,7 @@ def test_a_reservation_is_spelled_out(lines: list[dict[str, object]]) -> None:
     }  # fmt: skip
 
 
-def test_the_other_events_are_spelled_out(lines: list[dict[str, object]]) -> None:
+def test_other_events_are_exported_with_named_fields(lines: list[dict[str, object]]) -> None:
     assert body(lines, "Confirmed") == {"transaction_id": TRANSACTION, "faculty_id": 3}
     assert body(lines, "Rejected") == {"transaction_id": "rejected", "faculty_id": 3}
     assert body(lines, "Expired") == {"transaction_id": "expired", "faculty_id": 3}
@@ -71,11 +71,11 @@ def test_the_other_events_are_spelled_out(lines: list[dict[str, object]]) -> Non
 
 
 def test_an_opened_term_lists_its_rooms(lines: list[dict[str, object]]) -> None:
-    opened = body(lines, "TermOpened")
-    assert isinstance(opened, dict)
-    assert opened["term"] == "2025-2"
-    assert opened["rooms"][0] == {"id": "B01-C01", "kind": "classroom", "building": "B01", "seats": 40}
-    assert len(opened["rooms"]) == 440
+    opened_body = body(lines, "TermOpened")
+    assert isinstance(opened_body, dict)
+    assert opened_body["term"] == "2025-2"
+    assert opened_body["rooms"][0] == {"id": "B01-C01", "kind": "classroom", "building": "B01", "seats": 40}
+    assert len(opened_body["rooms"]) == 440
 
 
 def test_every_body_with_a_transaction_names_the_faculty(lines: list[dict[str, object]]) -> None:
@@ -84,14 +84,14 @@ def test_every_body_with_a_transaction_names_the_faculty(lines: list[dict[str, o
         assert ("transaction_id" in line["body"]) <= ("faculty_id" in line["body"])
 
 
-def test_a_batch_left_out_is_noticed() -> None:
+def test_skipped_batch_fails_an_assertion() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 1, 0)
     with pytest.raises(AssertionError, match="expected seq 1"):
         list(EventExporter().feed(driver.batches[1]))
 
 
-def test_another_applications_events_are_shown_as_they_are() -> None:
+def test_other_applications_events_are_exported_with_raw_bodies() -> None:
     batch = encode_batch(
         1, 1, GENESIS_HASH, 5, [LogEntry(0, "groups", "Joined", 1, "x", "", (1, b"\xff", ("a", None)))]
     )
@@ -99,14 +99,14 @@ def test_another_applications_events_are_shown_as_they_are() -> None:
     assert line["body"] == [1, "ff", ["a", None]]
 
 
-def test_rows_say_the_same_and_skipped_batches_are_remembered() -> None:
-    every, rows, late = EventExporter(), EventExporter(), EventExporter()
+def test_rows_and_an_export_that_starts_midway_agree_with_the_full_export() -> None:
+    full_exporter, row_exporter, late_exporter = EventExporter(), EventExporter(), EventExporter()
     batches = full_history().batches
     for batch in batches[: len(batches) // 2]:
-        late.skip(batch)
+        late_exporter.skip(batch)
     for number, batch in enumerate(batches):
-        fed = list(every.feed(batch))
-        expected = [(*list(event.values())[:-1], json.dumps(event["body"])) for event in fed]
-        assert list(rows.rows(batch, json.dumps)) == expected
+        events = list(full_exporter.feed(batch))
+        expected = [(*list(event.values())[:-1], json.dumps(event["body"])) for event in events]
+        assert list(row_exporter.rows(batch, json.dumps)) == expected
         if number >= len(batches) // 2:
-            assert list(late.feed(batch)) == fed
+            assert list(late_exporter.feed(batch)) == events

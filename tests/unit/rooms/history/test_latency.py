@@ -1,4 +1,4 @@
-"""The read model of timings: what log, servers, faculties and programs say becomes one row a request."""
+"""The latency read model merges the log and the timings of servers, faculties and programs into one row per request."""
 
 from __future__ import annotations
 
@@ -45,16 +45,16 @@ FACULTY_TIMINGS = [
     timing(3, "sol_res", 2_000, 1_100),
     timing(4, "program", 2_000, 1_200, "ACCEPTED"),
 ]
-TOLD = FinalReply(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", None, 1, 1, 700, 1_400)
+FINAL_REPLY = FinalReply(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", None, 1, 1, 700, 1_400)
 
 
-def folded(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> LatencyReadModel:
+def model_with(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> LatencyReadModel:
     model = LatencyReadModel()
     for batch in history().batches:
         model.feed(batch)
     for source, timings in sources:
-        for one in timings:
-            model.take(source, one)
+        for sample in timings:
+            model.take(source, sample)
     return model
 
 
@@ -66,9 +66,9 @@ def test_a_program_keeps_its_registered_name() -> None:
     assert [row.program for row in model.requests.values()] == ["Sistemas"] * 3
 
 
-def test_a_request_is_one_row_for_all_sources() -> None:
-    model = folded((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
-    model.tell(TOLD)
+def test_timings_from_all_sources_are_merged_into_one_row_per_request() -> None:
+    model = model_with((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
+    model.tell(FINAL_REPLY)
     first, second = model.requests.values()
     assert (first.transaction_id, first.term, first.classrooms, first.labs) == (T1, "2025-2", 7, 2)
     assert (first.server_sol_prop_us, first.server_ack_res_us, first.server_sol_res_us) == (300, 200, 900)
@@ -79,49 +79,49 @@ def test_a_request_is_one_row_for_all_sources() -> None:
     assert second.server_sol_res_us is None
 
 
-def test_the_order_in_which_they_speak_does_not_matter() -> None:
+def test_rows_do_not_depend_on_the_order_of_sources() -> None:
     model = LatencyReadModel()
-    model.tell(TOLD)
+    model.tell(FINAL_REPLY)
     for source, timings in ((F, FACULTY_TIMINGS), (A, SERVER_TIMINGS)):
-        for one in timings:
-            model.take(source, one)
+        for sample in timings:
+            model.take(source, sample)
     for batch in history().batches:
         model.feed(batch)
-    other = folded((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
-    other.tell(TOLD)
-    assert model.requests == other.requests
+    expected_model = model_with((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
+    expected_model.tell(FINAL_REPLY)
+    assert model.requests == expected_model.requests
 
 
-def test_what_the_program_was_told_outranks_the_log() -> None:
-    gave_up = timing(1, "program", 10_000_900, 10_000_000, "UNKNOWN")
-    model = folded((F, [gave_up]))
+def test_status_that_the_program_received_overrides_the_logged_result() -> None:
+    timeout_sample = timing(1, "program", 10_000_900, 10_000_000, "UNKNOWN")
+    model = model_with((F, [timeout_sample]))
     row = model.requests[1, key_of(request_id_of(T1))]
     assert (row.ended, row.told, row.is_satisfied) == ("ACCEPTED", "UNKNOWN", False)
     model.take(F, timing(2, "program", 11_000_000, 20_000, "ACCEPTED"))
-    assert row.is_satisfied, "it asked again"
-    assert row.faculty_us == 10_000_000, "the first asking counts"
-    model.tell(TOLD._replace(status="UNAVAILABLE", code="BUSY"))
-    assert (row.status, row.code, row.is_satisfied) == ("UNAVAILABLE", "BUSY", False), "it never heard of that"
+    assert row.is_satisfied, "the program retried"
+    assert row.faculty_us == 10_000_000, "the first attempt is timed"
+    model.tell(FINAL_REPLY._replace(status="UNAVAILABLE", code="BUSY"))
+    assert (row.status, row.code, row.is_satisfied) == ("UNAVAILABLE", "BUSY", False), "the last reply counts"
 
 
-def test_who_was_refused_is_known_by_id_and_code() -> None:
-    refused = timing(1, "program", 900, 400, "UNAVAILABLE", T2)._replace(code="LIMIT_REACHED")
+def test_refused_request_is_recorded_with_its_id_and_code() -> None:
+    refusal_sample = timing(1, "program", 900, 400, "UNAVAILABLE", T2)._replace(code="LIMIT_REACHED")
     model = LatencyReadModel()
     model.take(F, timing(1, "sol_res", 800, 300, transaction_id=T1))
-    model.take(F, refused._replace(number=2))
+    model.take(F, refusal_sample._replace(number=2))
     first, second = model.requests.values()
     assert (first.transaction_id, first.status) == (T1, None)
     assert (second.transaction_id, second.status, second.code) == (T2, "UNAVAILABLE", "LIMIT_REACHED")
     for batch in history().batches:
         model.feed(batch)
-    assert (second.ended, second.status, second.code) == ("DENIED", "UNAVAILABLE", "LIMIT_REACHED"), "what it was told"
-    model.take(F, refused._replace(number=3, status="DENIED", code="NOT_ENOUGH_ROOMS"))
-    assert (second.status, second.code) == ("DENIED", "NOT_ENOUGH_ROOMS"), "it asked again"
+    assert (second.ended, second.status, second.code) == ("DENIED", "UNAVAILABLE", "LIMIT_REACHED"), "the reply counts"
+    model.take(F, refusal_sample._replace(number=3, status="DENIED", code="NOT_ENOUGH_ROOMS"))
+    assert (second.status, second.code) == ("DENIED", "NOT_ENOUGH_ROOMS"), "the program retried"
     assert second == LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain()))).requests[1, key_of(T2)]
 
 
-def test_sol_in_to_res_out_is_told_only_where_one_server_saw_both() -> None:
-    model = folded((A, SERVER_TIMINGS[:1]), (B, [timing(1, "ack_res", 900_000, 200, "ACCEPTED")]))
+def test_server_total_time_is_reported_only_if_one_server_saw_both_legs() -> None:
+    model = model_with((A, SERVER_TIMINGS[:1]), (B, [timing(1, "ack_res", 900_000, 200, "ACCEPTED")]))
     row = model.requests[1, key_of(request_id_of(T1))]
     assert (row.server_ack_res_us, row.server_sol_res_us) == (200, None)
     denial = timing(3, "sol_res", 3_000, 400, "DENIED", T2)
@@ -129,7 +129,7 @@ def test_sol_in_to_res_out_is_told_only_where_one_server_saw_both() -> None:
     assert model.requests[1, key_of(T2)].server_sol_res_us == 400
 
 
-def test_a_takeover_has_its_phases() -> None:
+def test_failover_is_recorded_with_its_phase_durations() -> None:
     driver = history()
     driver.begin_epoch(START._replace(primary="b", cause="failover", silence_ms=410, promote_ms=25))
     driver.now_us += 3_000
@@ -143,29 +143,29 @@ def test_a_takeover_has_its_phases() -> None:
     assert recovery.first_event_ms == 3.0
 
 
-def test_it_goes_on_from_what_was_kept() -> None:
+def test_model_resumes_from_its_saved_state() -> None:
     driver = history()
     model = LatencyReadModel()
     for batch in driver.batches[:-1]:
         model.feed(batch)
-    for one in SERVER_TIMINGS[:1]:
-        model.take(A, one)
-    again = LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain())))
-    again.feed(driver.batches[-1])
-    for one in SERVER_TIMINGS:
-        again.take(A, one)
-    whole = folded((A, SERVER_TIMINGS))
-    assert again.requests == whole.requests
-    assert again.to_plain() == whole.to_plain()
+    for sample in SERVER_TIMINGS[:1]:
+        model.take(A, sample)
+    restored_model = LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain())))
+    restored_model.feed(driver.batches[-1])
+    for sample in SERVER_TIMINGS:
+        restored_model.take(A, sample)
+    uninterrupted_model = model_with((A, SERVER_TIMINGS))
+    assert restored_model.requests == uninterrupted_model.requests
+    assert restored_model.to_plain() == uninterrupted_model.to_plain()
 
 
-def test_what_it_has_read_it_passes_over() -> None:
-    model = folded((A, SERVER_TIMINGS))
-    before = model.to_plain()
+def test_samples_that_were_already_read_are_skipped() -> None:
+    model = model_with((A, SERVER_TIMINGS))
+    state_before = model.to_plain()
     model.take(A, timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
-    assert model.to_plain() == before
+    assert model.to_plain() == state_before
     model.take(A._replace(since_us=2), timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
-    assert len(model.requests) == 3, "a new file numbers anew"
+    assert len(model.requests) == 3, "a new file restarts the numbering"
 
 
 def test_the_oldest_request_is_forgotten_and_counted() -> None:

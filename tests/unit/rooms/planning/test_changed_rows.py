@@ -37,7 +37,7 @@ from tests.unit.rooms.driver import replays
 from tests.unit.rooms.planning.campus import TERM, campus
 
 HEADER = "Course,Section,Students,Hours,Needs\n"
-FACULTIES, OPERATOR, SAY = {1: "Ingeniería"}, "operator:ana", texts_of("en")
+FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería"}, "operator:ana", texts_of("en")
 
 
 class Registrar:
@@ -54,34 +54,34 @@ class Registrar:
         return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
 
     def preview(self, rows, header=HEADER, *, cross_listed=False, **options):
-        found = self.read(header + rows)
-        found = found.with_combined(found.combinable) if cross_listed else found
+        imported = self.read(header + rows)
+        imported = imported.with_combined(imported.combinable) if cross_listed else imported
         *_, machine = replays(self.driver.machine, self.driver.batches)
         dry_run = ImportPreview(machine, self.driver.batches[-1].last_seq, self.driver.now_us, FACULTIES)
-        return dry_run.run(found.requests, TERM, ImportOptions(**{"replaces": True} | options))
+        return dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options))
 
     def send(self, rows, header=HEADER, *, releases=True, **options):
         """Follow a preview's steps, checking that no section is ever without a room that it had."""
-        preview, before = self.preview(rows, header, **options), self.names()
+        preview, names_before = self.preview(rows, header, **options), self.names()
         for batch in preview.amendments:
             correction = CorrectPlacements(str(uuid4()), TERM, OPERATOR, "list", amendments=tuple(batch))
             assert isinstance(self.driver.do(correction), TermChangeResult)
         for index, released in preview.replacements:
             self.request(preview.rows[index])
-            for old in released if releases else ():
-                self.driver.do(Release(old.transaction_id, 1, OPERATOR, "list"))
-                assert before <= self.names()
+            for old_request in released if releases else ():
+                self.driver.do(Release(old_request.transaction_id, 1, OPERATOR, "list"))
+                assert names_before <= self.names()
         for index in (*preview.first, *preview.planned, *preview.last):
             assert self.request(preview.rows[index]) == preview.rows[index].result
-        assert before <= self.names()
+        assert names_before <= self.names()
         return preview
 
     def request(self, row):
-        sent = row.request
-        number = self.programs.setdefault(sent.program, len(self.programs) + 1)
-        program = {"program": sent.program, "program_id": number}
-        answer = self.driver.reserve(sent.transaction_id, 1, 0, fit=sent.fit, planned=row.planned, **program)
-        return self.driver.accept(sent.transaction_id) if isinstance(answer, Proposal) else answer
+        request = row.request
+        number = self.programs.setdefault(request.program, len(self.programs) + 1)
+        program = {"program": request.program, "program_id": number}
+        answer = self.driver.reserve(request.transaction_id, 1, 0, fit=request.fit, planned=row.planned, **program)
+        return self.driver.accept(request.transaction_id) if isinstance(answer, Proposal) else answer
 
     def sections(self):
         return PlacementQuery(RequestHistory.of(self.driver.batches), TERM).sections
@@ -91,8 +91,8 @@ class Registrar:
 
     def rooms(self):
         return [
-            f"{' / '.join(one.names)} {one.fit.seats} {hours_in_short(one.fit.hours)[:5]} {placement.room}"
-            for one in self.sections() for placement in one.placements
+            f"{' / '.join(section.names)} {section.fit.seats} {hours_in_short(section.fit.hours)[:5]} {placement.room}"
+            for section in self.sections() for placement in section.placements
         ]  # fmt: skip
 
     def count(self, event):
@@ -111,7 +111,7 @@ def test_an_enrollment_that_changes_and_changes_back_amends_one_request():
     assert (registrar.rooms(), registrar.count("Reserved")) == (["Art A 30 MO 08 large"], 1)
 
 
-def test_adding_a_row_whose_id_belongs_to_an_amended_request_makes_a_new_one():
+def test_added_row_whose_id_belongs_to_an_amended_request_gets_a_new_request():
     registrar = Registrar()
     registrar.send("Art,A,30,Mo 8-10,")
     registrar.send("Art,A,30,Tu 8-10,")
@@ -125,18 +125,18 @@ def test_a_section_that_outgrows_every_free_room_keeps_its_own():
     registrar.send("Art,A,40,Mo 8-10,\nLaw,A,80,Mo 8-10,\nBio,A,20,Mo 8-10,")
     preview = registrar.send("New,A,40,Mo 8-10,\nArt,A,41,Mo 8-10,\nLaw,A,81,Mo 8-10,\nBio,A,21,Mo 8-10,")
     assert sorted(registrar.rooms()) == ["Art A 41 MO 08 plain", "Bio A 21 MO 08 computers", "Law A 81 MO 08 large"]
-    assert changes_in_words(preview, SAY) == (
+    assert changes_in_words(preview, TEXTS) == (
         "3 rows have changed: 2 sections keep their rooms and one section stays in a room that is too small."
     )
 
 
 def test_sections_exchange_their_times_although_another_change_is_refused():
-    registrar, full = Registrar(), "\nX,A,20,We 8-10,\nY,A,40,We 8-10,\nZ,A,90,We 8-10,"
-    registrar.send("Art,A,80,Mo 8-10,\nLaw,A,80,Tu 8-10,\nLaw,B,20,Th 8-10," + full)
-    preview = registrar.send("Art,A,80,Tu 8-10,\nLaw,A,80,Mo 8-10,\nLaw,B,20,We 8-10," + full)
+    registrar, blocking_rows = Registrar(), "\nX,A,20,We 8-10,\nY,A,40,We 8-10,\nZ,A,90,We 8-10,"
+    registrar.send("Art,A,80,Mo 8-10,\nLaw,A,80,Tu 8-10,\nLaw,B,20,Th 8-10," + blocking_rows)
+    preview = registrar.send("Art,A,80,Tu 8-10,\nLaw,A,80,Mo 8-10,\nLaw,B,20,We 8-10," + blocking_rows)
     assert {"Art A 80 TU 08 large", "Law A 80 MO 08 large", "Law B 20 TH 08 computers"} < set(registrar.rooms())
     assert (registrar.count("Corrected"), preview.rows[2].result.status) == (1, DENIED)
-    assert notable_changes(preview, SAY) == [
+    assert notable_changes(preview, TEXTS) == [
         "Law B (row 4): no room is free at the new times; keeps computers Thu 8:00–10:00"
     ]
 
@@ -147,20 +147,20 @@ def test_a_long_list_is_amended_and_undone_in_one_correction():
              for day in ("Mo", "Tu", "We", "Th", "Fr") for minute in range(480, 980, 10)]  # fmt: skip
     rows = "\n".join(f"Art,{room}-{number},{{0}},{hours}," for room in "ab" for number, hours in enumerate(times))
     registrar.send(rows.format(20), in_order=True)
-    before = registrar.rooms()
+    names_before = registrar.rooms()
     [batch] = registrar.send(rows.format(21), in_order=True).amendments
     assert len(batch) == 500
     history = RequestHistory.of(registrar.driver.batches)
     request = correction_request(undo := inverse_of(history, history.seq, "undo", OPERATOR, "wrong file"))
     assert wire.decode_requests(payload_of(request)).messages == [request]
     registrar.driver.do(undo)
-    assert registrar.rooms() == before
+    assert registrar.rooms() == names_before
 
 
 def test_amendments_are_split_if_they_exceed_one_correction():
     rows = [RowAmendment(Amendment(1, str(number), 30), "Art", ANY) for number in range(10)]
     batches = amend_in_batches(rows, lambda batch: Result("", INVALID, BAD_FIELD) if batch[4:] else None).batches
-    assert [one for batch in batches for one in batch] == [row.amendment for row in rows]
+    assert [amendment for batch in batches for amendment in batch] == [row.amendment for row in rows]
     assert max(map(len, batches)) <= 4
 
 
@@ -173,12 +173,12 @@ def test_a_new_feature_gets_the_new_room_before_the_old_one_is_released():
     assert registrar.rooms() == ["Art A 30 MO 08 computers"], "sending it again completes an interrupted import"
 
 
-def test_a_new_feature_costs_no_room():
+def test_section_keeps_its_room_when_it_adds_a_required_feature():
     registrar = Registrar()
     registrar.send("Art,A,20,Mo 8-10,\nLaw,A,20,Mo 8-10,")
-    before, events = registrar.rooms(), len(registrar.driver.batches)
+    names_before, batch_count = registrar.rooms(), len(registrar.driver.batches)
     rows = registrar.send("Art,A,20,Mo 8-10,pc\nLaw,A,20,Mo 8-10,pc").rows
-    assert (registrar.rooms(), len(registrar.driver.batches)) == (before, events)
+    assert (registrar.rooms(), len(registrar.driver.batches)) == (names_before, batch_count)
     assert {(row.has_other_features, row.is_refused) for row in rows} == {(True, False), (False, True)}
 
 
@@ -192,7 +192,7 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
     assert ([row.has_room for row in preview.rows], preview.changed) == ([True, False], [])
     registrar.send("Art,A,80,2026-12-15,8:00,11:00", EXAMS)
     classes, exam = registrar.sections()
-    assert [one.day for one in exam.placements[0].when.occurrences()] == [date(2026, 12, 15)]
+    assert [occurrence.day for occurrence in exam.placements[0].when.occurrences()] == [date(2026, 12, 15)]
     assert not classes.revisions
 
 
@@ -211,12 +211,12 @@ def test_exam_columns_count_only_in_a_list_of_exams(text, hours, weeks):
 
 def test_dates_are_read_with_the_terms_calendar():
     registrar = Registrar(has_dates=True)
-    found = registrar.read(
+    imported = registrar.read(
         "Course,Hours,Start date,End date\nArt,Mo 8-10,2026-08-31,2026-12-11\nLaw,Mo 8-10,2026-08-31,2026-09-11\n"
         "Bio,Sa 8-10,2026-12-19,2026-12-19"
     )
-    assert [wish.fit.weeks for wish in found.requests] == [0, 0b11], "a range over the whole term skips breaks"
-    assert [row.why[0].code for row in found.left_out] == ["not_in_term"]
+    assert [request.fit.weeks for request in imported.requests] == [0, 0b11], "a range over the whole term skips breaks"
+    assert [row.why[0].code for row in imported.left_out] == ["not_in_term"]
     with pytest.raises(InvalidImportFile, match="begins on 2026-08-31"):
         registrar.read(HEADER + "Art,A,80,Mo 8-10,", first_day=date(2026, 8, 24))
 
@@ -237,16 +237,18 @@ LISTED = "Course,Section,Students,Hours,Room,Taught with\n"
     ],
 )
 def test_cross_listed_sections_are_recognized(rows, combined):
-    found = Registrar().read(LISTED + rows)
-    assert [(one.program, one.fit.also, one.fit.seats) for _, one in found.combinable] == combined
-    assert len(found.requests) == len(rows.splitlines()), "combining is off unless requested"
-    joined = found.with_combined(found.combinable)
-    assert sum(len(joined.source_rows[wish.transaction_id]) for wish in joined.requests) == len(found.requests)
+    imported = Registrar().read(LISTED + rows)
+    assert [(request.program, request.fit.also, request.fit.seats) for _, request in imported.combinable] == combined
+    assert len(imported.requests) == len(rows.splitlines()), "combining is off unless requested"
+    combined_import = imported.with_combined(imported.combinable)
+    assert sum(len(combined_import.source_rows[request.transaction_id]) for request in combined_import.requests) == len(
+        imported.requests
+    )
 
 
 def test_an_enrollment_below_the_sum_is_explained():
-    found = Registrar().read(LISTED + "Art,A,25,Mo 8-10,plain,\nLaw,B,20,Mo 8-10,plain,")
-    [text] = [cross_listing_in_words(group, SAY) for group in found.combinable]
+    imported = Registrar().read(LISTED + "Art,A,25,Mo 8-10,plain,\nLaw,B,20,Mo 8-10,plain,")
+    [text] = [cross_listing_in_words(group, TEXTS) for group in imported.combinable]
     assert text == "Art A (25) + Law B (20): 40 students, limited by their previous room"
 
 
@@ -262,7 +264,9 @@ def test_combined_sections_without_a_room_stay_combined():
     registrar, rows = Registrar(), "Art,A,45,Mo 8-10,,Law B\nLaw,B,20,Mo 8-10,,"
     registrar.send("Bio,A,80,Mo 8-10,")
     assert not registrar.send(rows, LISTED, cross_listed=True).assigned
-    assert [(wish.program, wish.fit.also) for wish in registrar.read(LISTED + rows).requests] == [("Art", ("Law B",))]
+    assert [(request.program, request.fit.also) for request in registrar.read(LISTED + rows).requests] == [
+        ("Art", ("Law B",))
+    ]
 
 
 def test_separate_sections_are_combined_and_split_without_losing_a_room():

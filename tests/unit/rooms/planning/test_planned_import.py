@@ -20,61 +20,72 @@ def section(line, seats, *needs, rooms=1):
     return ImportedRequest(line, transaction_id, 1, f"Course {line}", rooms, 0, Requirements(seats, needs, (), MONDAY))
 
 
-def preview_of(driver, wishes, earlier=None, **options):
+def preview_of(driver, requests, earlier=None, **options):
     *_, machine = replays(driver.machine, driver.batches)
     dry_run = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Ingeniería"})
-    return dry_run.run(wishes, TERM, ImportOptions(**options), earlier=earlier)
+    return dry_run.run(requests, TERM, ImportOptions(**options), earlier=earlier)
 
 
 def rooms_in(preview):
     return [" ".join(row.result.now or row.result.classrooms) for row in preview.rows]
 
 
-def send(driver, wish, planned=None):
+def send(driver, request, planned=None):
     answer = driver.reserve(
-        wish.transaction_id, wish.classrooms, 0, program_id=wish.line, program=wish.program, fit=wish.fit,
+        request.transaction_id,
+        request.classrooms,
+        0,
+        program_id=request.line,
+        program=request.program,
+        fit=request.fit,
         planned=planned,
-    )  # fmt: skip
-    return answer if isinstance(answer, Result) else driver.accept(wish.transaction_id)
+    )
+    return answer if isinstance(answer, Result) else driver.accept(request.transaction_id)
 
 
-def test_the_steps_of_a_preview_produce_its_results():
-    driver, wishes = campus(), [section(2, 20), section(3, 20, "pc"), section(4, 25, "pc"), section(5, 80)]
-    assert rooms_in(preview_of(driver, wishes, in_order=True)) == ["computers", "", "", "large"]
-    preview = preview_of(driver, wishes)
+def test_sending_rows_in_the_previewed_order_gives_the_previewed_results():
+    driver, requests = campus(), [section(2, 20), section(3, 20, "pc"), section(4, 25, "pc"), section(5, 80)]
+    assert rooms_in(preview_of(driver, requests, in_order=True)) == ["computers", "", "", "large"]
+    preview = preview_of(driver, requests)
     assert rooms_in(preview) == ["plain", "computers", "", "large"]
     assert (preview.first, preview.planned, preview.last) == ([], [0, 1, 3], [2])
     for index in (*preview.planned, *preview.last):
         assert send(driver, preview.wishes[index], preview.rows[index].planned) == preview.rows[index].result
-    again = preview_of(driver, wishes)
-    assert (rooms_in(again), again.plan, all(row.is_known for row in again.rows)) == (rooms_in(preview), None, True)
+    second_preview = preview_of(driver, requests)
+    assert (rooms_in(second_preview), second_preview.plan, all(row.is_known for row in second_preview.rows)) == (
+        rooms_in(preview),
+        None,
+        True,
+    )
 
 
-def test_the_terminal_starts_with_what_needs_a_decision(capsys):
+def test_printed_plan_starts_with_the_summary_and_the_conflicts(capsys):
     print_plan(preview_of(campus(), [section(2, 20), section(3, 20, "pc"), section(4, 25, "pc")]))
-    first, *others = capsys.readouterr().out.splitlines()
-    assert first.startswith("2 of 3 sections get a room. No plan can assign more. Assigning row by row would leave one")
-    assert "  Monday 8:00–10:00: 2 sections compete for one room with at least 20 seats and pc." in others
-    assert "    Course 3 (line 3); Course 4 (line 4)" in others
-    assert others[-2].startswith("    A room is free at: ") and "(computers)" in others[-2]
+    first_line, *other_lines = capsys.readouterr().out.splitlines()
+    assert first_line.startswith(
+        "2 of 3 sections get a room. No plan can assign more. Assigning row by row would leave one"
+    )
+    assert "  Monday 8:00–10:00: 2 sections compete for one room with at least 20 seats and pc." in other_lines
+    assert "    Course 3 (line 3); Course 4 (line 4)" in other_lines
+    assert other_lines[-2].startswith("    A room is free at: ") and "(computers)" in other_lines[-2]
 
 
 def test_existing_allocations_move_only_on_request():
-    driver, wishes = campus(), [section(2, 20), section(3, 20, "pc")]
-    send(driver, wishes[0])
-    assert rooms_in(preview_of(driver, wishes)) == ["computers", ""]
-    preview = preview_of(driver, wishes, move=True)
+    driver, requests = campus(), [section(2, 20), section(3, 20, "pc")]
+    send(driver, requests[0])
+    assert rooms_in(preview_of(driver, requests)) == ["computers", ""]
+    preview = preview_of(driver, requests, move=True)
     assert rooms_in(preview) == ["plain", "computers"]
     assert [(move.program, *move.change[2:]) for move in preview.moves] == [("Course 2", "computers", "plain")]
 
 
-def rooms_after_plain_is_taken(wishes):
+def rooms_after_plain_is_taken(requests):
     """Preview two sections again, for which the rooms "large" and "plain" had been planned."""
     driver = campus()
-    earlier = preview_of(driver, wishes)
+    earlier = preview_of(driver, requests)
     rows = [row._replace(planned=room) for row, room in zip(earlier.rows, ("large", "plain"), strict=True)]
     send(driver, section(9, 35))
-    return rooms_in(preview_of(driver, wishes, earlier._replace(rows=rows)))
+    return rooms_in(preview_of(driver, requests, earlier._replace(rows=rows)))
 
 
 def test_the_rest_of_a_list_keeps_the_planned_rooms_that_are_still_free():
@@ -91,29 +102,32 @@ def test_a_later_request_for_several_rooms_does_not_take_the_room_of_an_earlier_
 
 
 def test_the_count_leaves_out_released_rooms_and_refused_requests(capsys):
-    driver, wishes = campus(), [section(2, 20), section(3, 20)]
-    send(driver, wishes[0])
-    driver.do(Release(wishes[0].transaction_id, 1, "operator:ana", "canceled"))
-    assert preview_of(driver, wishes).assigned == 1
+    driver, requests = campus(), [section(2, 20), section(3, 20)]
+    send(driver, requests[0])
+    driver.do(Release(requests[0].transaction_id, 1, "operator:ana", "canceled"))
+    assert preview_of(driver, requests).assigned == 1
     driver.do(CloseTerm(TERM, "operator:ana"))
-    print_plan(preview_of(driver, wishes))
+    print_plan(preview_of(driver, requests))
     printed = capsys.readouterr().out
     assert printed.startswith("No section gets a room.\n") and "is closed" in printed
 
 
-def test_the_log_tells_why_a_result_differs():
+def test_log_explains_why_a_result_differs_from_the_preview():
     def cause_after(interfere, *, is_plan_sent=True):
         driver = campus()
         row = preview_of(driver, [section(2, 20), section(3, 20, "pc")]).rows[0]
         interfere(driver)
-        got = send(driver, row.wish, row.planned if is_plan_sent else None)
-        assert got.classrooms != row.result.classrooms
-        mismatch = PreviewMismatch(row.wish, row.result, res_of(got, None), row.planned)
+        result = send(driver, row.wish, row.planned if is_plan_sent else None)
+        assert result.classrooms != row.result.classrooms
+        mismatch = PreviewMismatch(row.wish, row.result, res_of(result, None), row.planned)
         return cause_of(RequestHistory.of(driver.batches), mismatch)
 
-    taken = cause_after(lambda driver: send(driver, section(9, 35)))
-    closed = cause_after(lambda driver: driver.do(Correct("c", TERM, "operator:ana", "leak", closes=("plain",))))
-    ignored = cause_after(lambda _: None, is_plan_sent=False)
-    assert (taken, closed) == (("taken", "plain", "Course 9"), ("closed", "plain", ""))
-    assert ignored == ("ignored", "plain", "")
-    assert [options_for_rest(ImportOptions(), [cause]).in_order for cause in (taken, ignored)] == [False, True]
+    taken_cause = cause_after(lambda driver: send(driver, section(9, 35)))
+    closed_cause = cause_after(lambda driver: driver.do(Correct("c", TERM, "operator:ana", "leak", closes=("plain",))))
+    ignored_cause = cause_after(lambda _: None, is_plan_sent=False)
+    assert (taken_cause, closed_cause) == (("taken", "plain", "Course 9"), ("closed", "plain", ""))
+    assert ignored_cause == ("ignored", "plain", "")
+    assert [options_for_rest(ImportOptions(), [cause]).in_order for cause in (taken_cause, ignored_cause)] == [
+        False,
+        True,
+    ]

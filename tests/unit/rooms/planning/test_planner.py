@@ -19,66 +19,73 @@ def room(name, seats, *labels, kind=CLASSROOM):
     return Room(name, kind, name[0], seats, labels)
 
 
-def section(seats, *times, course=1, is_lab=False, **fit):
-    return Section(1, course, Requirements(seats, hours=hours_of(times), **fit), is_lab)
+def section(seats, *times, course=1, is_lab=False, **fields):
+    return Section(1, course, Requirements(seats, hours=hours_of(times), **fields), is_lab)
 
 
-def planned(rooms, sections, existing=(), **options):
+def plan_for(rooms, sections, existing=(), **options):
     driver = Driver(RoomsMachine(Catalog.listed(rooms)))
-    for number, old in enumerate(existing):
-        driver.allocate(f"old{number}", 1, 0, program_id=old.program_id, program=f"P{old.program_id}", fit=old.fit)
+    for number, existing_section in enumerate(existing):
+        driver.allocate(
+            f"old{number}",
+            1,
+            0,
+            program_id=existing_section.program_id,
+            program=f"P{existing_section.program_id}",
+            fit=existing_section.fit,
+        )
     state = driver.machine.inventory
     term = state.terms.get("2025-2") or Term("2025-2", 0, driver.machine.settings.catalog)
     return plan_rooms(state, term, sections, **options)
 
 
 def test_a_scarce_feature_goes_to_the_section_that_needs_it():
-    plan = planned([room("A1", 30, "pc"), room("A2", 40)], [section(30, EARLY), section(30, EARLY, needs=("pc",))])
+    plan = plan_for([room("A1", 30, "pc"), room("A2", 40)], [section(30, EARLY), section(30, EARLY, needs=("pc",))])
     assert (plan.rooms, plan.assigned_in_order, plan.is_optimal) == (["A2", "A1"], 1, True)
 
 
 def test_row_order_is_kept_unless_it_is_ignored():
     rooms, sections = [room("A1", 30)], [section(30, EARLY, LATE), section(30, EARLY), section(30, LATE)]
-    plan = planned(rooms, sections)
+    plan = plan_for(rooms, sections)
     assert (plan.rooms, plan.is_optimal, plan.assigned_ignoring_order) == (["A1", None, None], True, 2)
-    assert planned(rooms, sections, ignore_order=True).rooms == [None, "A1", "A1"]
+    assert plan_for(rooms, sections, ignore_order=True).rooms == [None, "A1", "A1"]
 
 
 @pytest.mark.parametrize(("ignore_order", "left_out"), [(False, 2), (True, 1)])
 def test_the_last_room_goes_to_the_earlier_row_or_to_the_larger_section(ignore_order, left_out):
     sections = [section(30, EARLY), section(10, EARLY, needs=("pc",)), section(20, EARLY, needs=("pc",))]
-    plan = planned([room("A1", 30, "pc"), room("A2", 40)], sections, ignore_order=ignore_order)
+    plan = plan_for([room("A1", 30, "pc"), room("A2", 40)], sections, ignore_order=ignore_order)
     assert plan.full_slots == [FullSlot(hours_of([EARLY]), ("A1",), [1, 2], 0, 10, ["pc"])]
     assert list(plan.unassigned) == [left_out]
     cause, other_times = plan.unassigned[left_out]
     assert (cause, other_times[0]) == (Cause.FULL_SLOT, (hours_of(["TU 08:00-10:00"]), "A1"))
 
 
-def test_preferences_come_before_one_building_and_that_before_empty_seats():
+def test_preferences_outrank_one_building_which_outranks_empty_seats():
     rooms = [room("A1", 20), room("B1", 90), room("B2", 200), room("C1", 50, "window")]
-    assert planned(rooms, [section(20, EARLY), section(90, LATE, course=2)]).rooms == ["A1", "B1"]
-    assert planned(rooms, [section(20, EARLY), section(90, LATE)]).rooms == ["B1", "B1"]
-    assert planned(rooms, [section(20, EARLY, wishes=("window",)), section(90, LATE)]).rooms == ["C1", "B1"]
-    assert planned(rooms, [section(20, EARLY)], existing=[section(90, LATE)]).rooms == ["B1"]
+    assert plan_for(rooms, [section(20, EARLY), section(90, LATE, course=2)]).rooms == ["A1", "B1"]
+    assert plan_for(rooms, [section(20, EARLY), section(90, LATE)]).rooms == ["B1", "B1"]
+    assert plan_for(rooms, [section(20, EARLY, wishes=("window",)), section(90, LATE)]).rooms == ["C1", "B1"]
+    assert plan_for(rooms, [section(20, EARLY)], existing=[section(90, LATE)]).rooms == ["B1"]
 
 
-def test_a_course_is_gathered_in_a_building_that_none_of_its_sections_would_choose_alone():
+def test_planner_picks_one_building_that_suits_all_sections_of_a_course():
     rooms = [room("A1", 20, "pc"), room("B1", 20, "sink"), room("C1", 30, "pc", "sink")]
     sections = [section(20, EARLY, needs=("pc",)), section(20, LATE, needs=("sink",))]
-    assert planned(rooms, sections).rooms == ["C1", "C1"]
+    assert plan_for(rooms, sections).rooms == ["C1", "C1"]
 
 
 def test_a_lab_is_preferred_to_a_mobile_lab():
-    assert planned([room("A1", 20), room("A2", 90, kind=LAB)], [section(20, EARLY, is_lab=True)]).rooms == ["A2"]
+    assert plan_for([room("A1", 20), room("A2", 90, kind=LAB)], [section(20, EARLY, is_lab=True)]).rooms == ["A2"]
 
 
 def test_existing_allocations_move_only_on_request_and_as_few_as_possible():
     rooms = [room("A1", 30, "pc"), room("A2", 35, "pc"), room("A3", 40), room("A4", 40)]
     existing = [section(30, EARLY), section(30, LATE), section(35, "MO 08:00-12:00")]
-    late = [section(20, "MO 09:00-11:00", needs=("pc",), course=2)]
-    plan = planned(rooms, late, existing)
+    new_sections = [section(20, "MO 09:00-11:00", needs=("pc",), course=2)]
+    plan = plan_for(rooms, new_sections, existing)
     assert (plan.moves, plan.unassigned[0].cause, plan.is_optimal) == ([], Cause.ROOMS_TAKEN, True)
-    plan = planned(rooms, late, existing, move=True)
+    plan = plan_for(rooms, new_sections, existing, move=True)
     assert (plan.rooms, [move[1:4] for move in plan.moves]) == (["A2"], [("old2", "A2", "A3")])
 
 
@@ -87,12 +94,14 @@ def tight_list():
     rng = random.Random(1)
     rooms = [room(f"A{number}", 20 + 5 * (number % 4), *rng.sample(("pc", "sink", "tv"), 1)) for number in range(12)]
     sections = []
-    for one in rooms:
+    for filled_room in rooms:
         start = 8
         while start < 18:
             end = min(18, start + rng.randint(1, 3))
-            needs = one.labels if rng.random() < 0.4 else ()
-            sections.append(section(one.seats - rng.choice((0, 5)), f"MO {start:02}:00-{end:02}:00", needs=needs))
+            needs = filled_room.labels if rng.random() < 0.4 else ()
+            sections.append(
+                section(filled_room.seats - rng.choice((0, 5)), f"MO {start:02}:00-{end:02}:00", needs=needs)
+            )
             start = end
     rng.shuffle(sections)
     return rooms, sections
@@ -101,15 +110,15 @@ def tight_list():
 def test_all_sections_are_assigned_if_they_only_just_fit():
     rooms, sections = tight_list()
     reports = []
-    plan = planned(rooms, sections, progress=lambda *report: reports.append(report))
+    plan = plan_for(rooms, sections, progress=lambda *report: reports.append(report))
     assert plan.assigned_in_order < plan.assigned == len(sections)
     assert reports[-1] == (Phase.IMPROVE, len(sections))
-    assert (plan, plan.timed_out) == (planned(rooms, sections), False)
+    assert (plan, plan.timed_out) == (plan_for(rooms, sections), False)
 
 
 @pytest.mark.parametrize("ignore_order", [False, True])
 def test_a_plan_that_runs_out_of_time_is_no_worse_than_row_order(ignore_order):
     rooms, sections = tight_list()
-    plan = planned(rooms, sections, ignore_order=ignore_order, out_of_time=lambda: True)
+    plan = plan_for(rooms, sections, ignore_order=ignore_order, out_of_time=lambda: True)
     assert plan.timed_out
     assert plan.assigned_in_order <= plan.assigned < plan.upper_bound == len(sections)

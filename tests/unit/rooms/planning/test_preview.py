@@ -1,4 +1,4 @@
-"""What wishes would get, tried on a copy of the servers' state."""
+"""Import previews, computed on a copy of the servers' state."""
 
 from __future__ import annotations
 
@@ -18,79 +18,85 @@ IDS = [f"{number:08}-0000-5000-8000-000000000000" for number in range(4)]
 FACULTIES = {1: "Ingeniería", 2: "Artes"}
 
 
-def rehearse(driver: Driver, *wishes: ImportedRequest, **options: Any) -> list[PreviewRow]:
-    """On a copy: the driver's machine stays as it is."""
+def preview_rows_of(driver: Driver, *requests: ImportedRequest, **options: Any) -> list[PreviewRow]:
+    """Preview the requests on a copy of the driver's machine."""
     *_, machine = replays(driver.machine, driver.batches)
-    rehearsal = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
-    return list(rehearsal.trials(wishes, "2025-2", **options))
+    preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
+    return list(preview.trials(requests, "2025-2", **options))
 
 
-def ask(driver: Driver, wish: ImportedRequest) -> None:
-    """As its faculty would."""
-    driver.do(Reserve(wish.transaction_id, 1, "Ingeniería", 1, wish.program, "2025-2", 1, 0, fit=wish.fit))
-    driver.do(Answer(wish.transaction_id, 1, accept=True))
+def send(driver: Driver, request: ImportedRequest) -> None:
+    """Reserve and accept a request, as its faculty would."""
+    driver.do(Reserve(request.transaction_id, 1, "Ingeniería", 1, request.program, "2025-2", 1, 0, fit=request.fit))
+    driver.do(Answer(request.transaction_id, 1, accept=True))
 
 
-def test_rows_are_decided_one_after_the_other_as_the_servers_would() -> None:
+def test_preview_decides_rows_in_order_like_the_servers() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 370, 0)
-    wishes = [
+    requests = [
         ImportedRequest(2, IDS[0], 1, "Sistemas", 4, 1), ImportedRequest(3, IDS[1], 2, "Piano", 7, 0),
         ImportedRequest(4, IDS[2], 1, "SISTEMAS", 6, 0), ImportedRequest(5, IDS[3], 1, "Sistemas", 1, 0),
     ]  # fmt: skip
-    trials = rehearse(driver, *wishes)
-    assert [trial.result.status for trial in trials] == [ACCEPTED, DENIED, ACCEPTED, DENIED]
-    assert [trial.had for trial in trials] == [370, 0, 0, 375]
-    assert [list(trial.alike) for trial in trials] == [[], [], ["Sistemas"], ["SISTEMAS"]]
-    assert not any(trial.is_known for trial in trials)
-    assert trials[0].result == driver.allocate(IDS[0], 4, 1)
+    preview_rows = preview_rows_of(driver, *requests)
+    assert [preview_row.result.status for preview_row in preview_rows] == [ACCEPTED, DENIED, ACCEPTED, DENIED]
+    assert [preview_row.had for preview_row in preview_rows] == [370, 0, 0, 375]
+    assert [list(preview_row.alike) for preview_row in preview_rows] == [[], [], ["Sistemas"], ["SISTEMAS"]]
+    assert not any(preview_row.is_known for preview_row in preview_rows)
+    assert preview_rows[0].result == driver.allocate(IDS[0], 4, 1)
 
 
-def test_a_wish_that_was_sent_keeps_its_result_unless_it_is_asked_anew() -> None:
+def test_sent_row_keeps_its_result_unless_the_again_option_is_set() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 380, 0)
     driver.reserve(IDS[0], 2, 0)
     driver.do(Release("t1", 1, "operator:ana", "moved"))
     driver.allocate(IDS[1], 3, 0)
-    wishes = ImportedRequest(2, IDS[0], 1, "Sistemas", 2, 0), ImportedRequest(3, IDS[1], 1, "Sistemas", 3, 0)
-    kept = rehearse(driver, *wishes)
-    assert [(one.result.status, one.is_known, one.had) for one in kept] == [(DENIED, True, 3), (ACCEPTED, True, 0)]
-    anew = rehearse(driver, *wishes, again=True)
-    assert [(one.result.status, one.is_known, one.had) for one in anew] == [(ACCEPTED, False, 3), (ACCEPTED, True, 2)]
-    assert (anew[0].wish.transaction_id != IDS[0], anew[1]) == (True, kept[1]._replace(had=2))
+    requests = ImportedRequest(2, IDS[0], 1, "Sistemas", 2, 0), ImportedRequest(3, IDS[1], 1, "Sistemas", 3, 0)
+    stored_rows = preview_rows_of(driver, *requests)
+    assert [(preview_row.result.status, preview_row.is_known, preview_row.had) for preview_row in stored_rows] == [
+        (DENIED, True, 3),
+        (ACCEPTED, True, 0),
+    ]
+    retried_rows = preview_rows_of(driver, *requests, again=True)
+    assert [(preview_row.result.status, preview_row.is_known, preview_row.had) for preview_row in retried_rows] == [
+        (ACCEPTED, False, 3),
+        (ACCEPTED, True, 2),
+    ]
+    assert (retried_rows[0].wish.transaction_id != IDS[0], retried_rows[1]) == (True, stored_rows[1]._replace(had=2))
 
 
-def test_a_wish_that_was_sent_shows_the_room_that_it_has_since_a_correction() -> None:
+def test_sent_row_shows_its_current_room_after_a_correction() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     [room] = driver.allocate(IDS[0], 1, 0, program="Sistemas").classrooms
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, IDS[0], room, "B02-C03"),)))
-    [trial] = rehearse(driver, ImportedRequest(2, IDS[0], 1, "Sistemas", 1, 0))
-    assert (trial.is_known, outcome_of(trial.result)) == (True, "B02-C03")
+    [preview_row] = preview_rows_of(driver, ImportedRequest(2, IDS[0], 1, "Sistemas", 1, 0))
+    assert (preview_row.is_known, outcome_of(preview_row.result)) == (True, "B02-C03")
 
 
 def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> ImportedRequest:
-    """Its id follows from what it asks for, as that of a row does."""
+    """Return a request whose id is derived from its contents, like that of an imported row."""
     transaction_id = str(uuid5(UUID(IDS[0]), f"{hours} {wishes} {group}"))
     return ImportedRequest(line, transaction_id, 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group))
 
 
-def test_a_changed_row_replaces_what_its_group_had_or_adds_to_it() -> None:
+def test_changed_row_adds_an_allocation_or_replaces_its_sections_old_one() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     room = driver.machine.settings.catalog.ids[7]
     first, corrected, second = by_hours(2, (96, 120), room), by_hours(2, (108, 132)), by_hours(3, (96, 120), group="02")
-    for wish in first, second:
-        ask(driver, wish)
-    [added] = rehearse(driver, corrected)
-    assert [(one.transaction_id, one.hours, one.rooms) for one in added.former] == [
+    for request in first, second:
+        send(driver, request)
+    [added_row] = preview_rows_of(driver, corrected)
+    assert [(preview_row.transaction_id, preview_row.hours, preview_row.rooms) for preview_row in added_row.former] == [
         (first.transaction_id, (96, 120), (room,))
     ]
-    assert added.result.classrooms != (room,)
-    [replaced] = rehearse(driver, corrected, replaces=True)
-    assert (replaced.is_amended, outcome_of(replaced.result), replaced.request) == (True, room, first)
+    assert added_row.result.classrooms != (room,)
+    [replaced_row] = preview_rows_of(driver, corrected, replaces=True)
+    assert (replaced_row.is_amended, outcome_of(replaced_row.result), replaced_row.request) == (True, room, first)
 
 
 def test_a_row_that_an_earlier_version_replaced_is_recognized() -> None:
@@ -99,29 +105,33 @@ def test_a_row_that_an_earlier_version_replaced_is_recognized() -> None:
     driver.begin_epoch()
     room = driver.machine.settings.catalog.ids[7]
     first, corrected = by_hours(2, (96, 120), room), by_hours(2, (108, 132))
-    ask(driver, first)
+    send(driver, first)
     driver.do(Release(first.transaction_id, 1, "operator:ana", "changed"))
-    ask(driver, corrected._replace(fit=corrected.fit._replace(wishes=(room,))))
-    [again] = rehearse(driver, corrected)
-    assert (again.is_known, again.former, again.result.classrooms) == (True, (), (room,))
-    [back] = rehearse(driver, first, replaces=True)
-    assert (back.is_amended, back.wish.transaction_id) == (True, corrected.transaction_id), "the change is undone"
+    send(driver, corrected._replace(fit=corrected.fit._replace(wishes=(room,))))
+    [repeated_row] = preview_rows_of(driver, corrected)
+    assert (repeated_row.is_known, repeated_row.former, repeated_row.result.classrooms) == (True, (), (room,))
+    [reverted_row] = preview_rows_of(driver, first, replaces=True)
+    assert (reverted_row.is_amended, reverted_row.wish.transaction_id) == (True, corrected.transaction_id), (
+        "the change is undone"
+    )
 
 
-def test_rooms_that_are_gone_are_wished_for_no_more() -> None:
+def test_preference_for_a_room_that_no_longer_exists_is_dropped() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     room = driver.machine.settings.catalog.ids[7]
-    [trial] = rehearse(driver, by_hours(2, (96, 120), "Z-99", room))
-    assert (trial.gone, trial.result.classrooms) == (["Z-99"], (room,))
+    [preview_row] = preview_rows_of(driver, by_hours(2, (96, 120), "Z-99", room))
+    assert (preview_row.gone, preview_row.result.classrooms) == (["Z-99"], (room,))
 
 
-def test_a_row_replaces_no_more_than_it_changes() -> None:
+def test_changed_row_replaces_only_the_overlapping_meeting_of_a_named_section() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    for wish in (by_hours(2, (96, 120), group=group) for group in ("", "01")):
-        ask(driver, wish)
-        ask(driver, by_hours(3, (400, 420), group=wish.fit.group))
-        new = by_hours(4, (108, 132), group=wish.fit.group)
-        [trial] = rehearse(driver, new)
-        assert [one.hours for one in trial.former] == ([(96, 120)] if wish.fit.group else []), "a group has one time"
+    for request in (by_hours(2, (96, 120), group=group) for group in ("", "01")):
+        send(driver, request)
+        send(driver, by_hours(3, (400, 420), group=request.fit.group))
+        changed_request = by_hours(4, (108, 132), group=request.fit.group)
+        [preview_row] = preview_rows_of(driver, changed_request)
+        assert [former.hours for former in preview_row.former] == ([(96, 120)] if request.fit.group else []), (
+            "a group has one time"
+        )

@@ -14,7 +14,7 @@ from projections.rooms.queries.explanations import reason_of
 from tests.unit.rooms.driver import request
 from tests.unit.rooms.planning.campus import MONDAY, campus
 
-FIT = Requirements(20, hours=MONDAY)
+REQUIREMENTS = Requirements(20, hours=MONDAY)
 
 
 def policy_of_last(driver):
@@ -23,48 +23,48 @@ def policy_of_last(driver):
 
 
 @pytest.mark.parametrize(
-    ("counts", "fit", "planned", "rooms", "policy"),
+    ("counts", "requirements", "planned", "rooms", "policy"),
     [
-        ((1, 0), FIT, "large", (("large",), (), ()), "planned/1"),
-        ((0, 1), FIT, "large", ((), (), ("large",)), "planned/1"),
-        ((0, 1), FIT, "lab", ((), ("lab",), ()), "planned/1"),
-        ((1, 0), FIT, "lab", (("computers",), (), ()), "best-fit/1"),
-        ((1, 0), FIT, "unknown", (("computers",), (), ()), "best-fit/1"),
-        ((1, 0), FIT._replace(seats=50), "computers", (("large",), (), ()), "best-fit/1"),
-        ((1, 0), FIT._replace(needs=("pc",)), "large", (("computers",), (), ()), "best-fit/1"),
-        ((2, 0), FIT, "large", (("computers", "plain"), (), ()), "best-fit/1"),
+        ((1, 0), REQUIREMENTS, "large", (("large",), (), ()), "planned/1"),
+        ((0, 1), REQUIREMENTS, "large", ((), (), ("large",)), "planned/1"),
+        ((0, 1), REQUIREMENTS, "lab", ((), ("lab",), ()), "planned/1"),
+        ((1, 0), REQUIREMENTS, "lab", (("computers",), (), ()), "best-fit/1"),
+        ((1, 0), REQUIREMENTS, "unknown", (("computers",), (), ()), "best-fit/1"),
+        ((1, 0), REQUIREMENTS._replace(seats=50), "computers", (("large",), (), ()), "best-fit/1"),
+        ((1, 0), REQUIREMENTS._replace(needs=("pc",)), "large", (("computers",), (), ()), "best-fit/1"),
+        ((2, 0), REQUIREMENTS, "large", (("computers", "plain"), (), ()), "best-fit/1"),
     ],
 )
-def test_a_planned_room_is_used_only_if_it_suits(counts, fit, planned, rooms, policy):
+def test_a_planned_room_is_used_only_if_it_suits(counts, requirements, planned, rooms, policy):
     driver = campus()
-    result = driver.allocate("t", *counts, fit=fit, planned=planned)
+    result = driver.allocate("t", *counts, fit=requirements, planned=planned)
     assert ((result.classrooms, result.labs, result.mobile), policy_of_last(driver)) == (rooms, policy)
 
 
 def test_a_planned_room_that_is_taken_is_ignored():
     driver = campus()
-    driver.allocate("first", 1, 0, fit=FIT, planned="large")
-    assert driver.allocate("second", 1, 0, fit=FIT, planned="large").classrooms == ("computers",)
+    driver.allocate("first", 1, 0, fit=REQUIREMENTS, planned="large")
+    assert driver.allocate("second", 1, 0, fit=REQUIREMENTS, planned="large").classrooms == ("computers",)
 
 
 def test_a_retry_may_change_or_omit_the_planned_room():
     driver = campus()
-    proposal = driver.reserve("t", 1, 0, fit=FIT, planned="large")
-    assert driver.reserve("t", 1, 0, fit=FIT, planned="plain") == proposal
+    proposal = driver.reserve("t", 1, 0, fit=REQUIREMENTS, planned="large")
+    assert driver.reserve("t", 1, 0, fit=REQUIREMENTS, planned="plain") == proposal
     result = driver.accept("t")
-    assert (result.status, driver.reserve("t", 1, 0, fit=FIT)) == (ACCEPTED, result)
+    assert (result.status, driver.reserve("t", 1, 0, fit=REQUIREMENTS)) == (ACCEPTED, result)
     assert request("t", 1, 0, planned="large").asks_like(request("t", 1, 0))
 
 
 def test_the_explanation_uses_the_recorded_room():
     driver = campus()
-    driver.allocate("t", 0, 1, fit=FIT, planned="large")
+    driver.allocate("t", 0, 1, fit=REQUIREMENTS, planned="large")
     history = RequestHistory.of(driver.batches)
     reason = reason_of(history, history.decided[0])
     assert (reason.labs, reason.mobile, "was planned" in in_words(reason, "en")) == (0, 1, True)
 
 
-def test_the_planned_room_travels_in_both_messages():
+def test_planned_room_round_trips_in_program_and_server_requests():
     for message, decode in (
         (ProgramRequest("Física", 1, 0, planned="A-101"), program_request),
         (request("t", 1, 0, planned="A-101"), server_request),

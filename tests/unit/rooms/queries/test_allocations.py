@@ -1,4 +1,4 @@
-"""Who has which rooms: the read model says what the state says, and remembers what the state forgets."""
+"""The allocation history agrees with the state, and also keeps ended allocations."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
 
 
-def folded(driver: Driver) -> AllocationHistory:
+def allocation_history(driver: Driver) -> AllocationHistory:
     return AllocationHistory(RequestHistory.of(driver.batches))
 
 
@@ -32,23 +32,27 @@ def exported(driver: Driver) -> AllocationsFromExport:
 
 @settings(max_examples=150, deadline=None)
 @given(STEPS)
-def test_allocations_are_those_of_the_state(steps: list[Any]) -> None:
+def test_allocation_history_agrees_with_the_state(steps: list[Any]) -> None:
     driver = play(steps)
-    inventory, allocations = driver.machine.inventory, folded(driver)
+    inventory, allocations = driver.machine.inventory, allocation_history(driver)
     assert list(allocations.all()) == list(exported(driver).all())
-    use = allocations.use()
-    closed = {name for name, term in use.items() if term.closed is not None}
-    assert use.keys() - closed == set(inventory.terms)
-    assert closed == set(inventory.closed_terms)
+    usage = allocations.use()
+    closed_terms = {name for name, term in usage.items() if term.closed is not None}
+    assert usage.keys() - closed_terms == set(inventory.terms)
+    assert closed_terms == set(inventory.closed_terms)
     for name, term in inventory.terms.items():
-        standing = [one for one in allocations.of(name) if one.state == CONFIRMED]
-        rooms = [room for one in standing for room in (*one.classrooms, *one.labs, *one.mobile)]
+        confirmed_allocations = [allocation for allocation in allocations.of(name) if allocation.state == CONFIRMED]
+        rooms = [
+            room
+            for allocation in confirmed_allocations
+            for room in (*allocation.classrooms, *allocation.labs, *allocation.mobile)
+        ]
         catalog = term.catalog
         assert len(rooms) == len(set(rooms))
-        assert set(rooms) == {room for at, room in enumerate(catalog.ids) if term.confirmed >> at & 1}
-        assert all(one.has(room) for one in standing for room in one.mobile)
-        assert use[name].totals == (catalog.total - catalog.labs_total, catalog.labs_total)
-        assert use[name][3:6] == (len(standing), term.confirmed_classrooms, term.confirmed_labs)
+        assert set(rooms) == {room for position, room in enumerate(catalog.ids) if term.confirmed >> position & 1}
+        assert all(allocation.has(room) for allocation in confirmed_allocations for room in allocation.mobile)
+        assert usage[name].totals == (catalog.total - catalog.labs_total, catalog.labs_total)
+        assert usage[name][3:6] == (len(confirmed_allocations), term.confirmed_classrooms, term.confirmed_labs)
 
 
 @pytest.fixture
@@ -58,39 +62,50 @@ def driver() -> Driver:
     return driver
 
 
-def test_who_asked_under_another_name_stands_beside_the_registered_one(driver: Driver) -> None:
-    """As a client does that numbers its programs anew."""
+def test_program_name_in_the_request_is_shown_beside_the_registered_name(driver: Driver) -> None:
+    """The names differ when a client renumbers its programs."""
     for transaction, program in (("t1", "Sistemas"), ("t2", "Física"), ("t3", "Física"), ("t4", "Sistemas")):
         driver.reserve(transaction, 1, 0, program=program)
     driver.reserve("new", 1, 0, program_id=2, program="Física")
     for transaction in ("t1", "t2", "t3", "t4", "new"):
         driver.accept(transaction)
-    assert [(one.transaction_id, one.program, one.asked_as) for one in folded(driver).all()] == [
-        ("t1", "Sistemas", None), ("t2", "Sistemas", "Física"), ("t3", "Sistemas", "Física"), ("t4", "Sistemas", None),
+    assert [
+        (allocation.transaction_id, allocation.program, allocation.asked_as)
+        for allocation in allocation_history(driver).all()
+    ] == [
+        ("t1", "Sistemas", None),
+        ("t2", "Sistemas", "Física"),
+        ("t3", "Sistemas", "Física"),
+        ("t4", "Sistemas", None),
         ("new", "Física", None),
-    ]  # fmt: skip
+    ]
 
 
-def test_what_was_given_back_and_what_ended_with_its_term_says_when_by_whom_and_why(driver: Driver) -> None:
-    kept = driver.allocate("kept", 7, 2)
+def test_ended_allocation_records_the_time_actor_and_reason(driver: Driver) -> None:
+    result = driver.allocate("kept", 7, 2)
     confirmation = driver.batches[-1]
     driver.allocate("back", 1, 0)
     driver.now_us += 1_000
     driver.do(Release("back", 1, "operator:ana", "the roof leaks"))
     driver.reserve("held", 1, 0)
-    first, second = folded(driver).all()
-    assert (first.classrooms, first.labs, first.mobile) == tuple(map(list, kept[4:7]))
+    first, second = allocation_history(driver).all()
+    assert (first.classrooms, first.labs, first.mobile) == tuple(map(list, result[4:7]))
     assert (first.seq, first.hash) == (confirmation.last_seq, confirmation.hash.hex())
     assert (first.state, first.ended) == (CONFIRMED, None)
     assert (second.state, second.ended_by, second.reason) == (RELEASED, "operator:ana", "the roof leaks")
     assert second.ended == driver.batches[-2].ts_us > second.confirmed
     driver.do(CloseTerm("2025-2", "operator:eva"))
-    allocations = folded(driver)
-    assert [(one.state, one.ended_by) for one in allocations.all()] == [
+    allocations = allocation_history(driver)
+    assert [(allocation.state, allocation.ended_by) for allocation in allocations.all()] == [
         (CLOSED, "operator:eva"), (RELEASED, "operator:ana"),
     ]  # fmt: skip
     driver.allocate("kept", 3, 0, term="2026-1")
     driver.do(Release("kept", 1, "faculty:1", ""))
-    assert [(one.term, one.state) for one in folded(driver).all() if one.transaction_id == "kept"] == [
-        ("2025-2", CLOSED), ("2026-1", RELEASED),
-    ]  # fmt: skip
+    assert [
+        (allocation.term, allocation.state)
+        for allocation in allocation_history(driver).all()
+        if allocation.transaction_id == "kept"
+    ] == [
+        ("2025-2", CLOSED),
+        ("2026-1", RELEASED),
+    ]

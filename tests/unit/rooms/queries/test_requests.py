@@ -1,4 +1,4 @@
-"""Each request has one story, and its reason is what the log and a replay say."""
+"""Each request's lifecycle and explanation agree with the log and with a replay."""
 
 from __future__ import annotations
 
@@ -18,47 +18,80 @@ from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WH
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from tests.unit.rooms.driver import Driver, fold, request
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
-from tests.unit.rooms.queries.test_allocations import folded
-from tests.unit.rooms.queries.test_room_status import told
+from tests.unit.rooms.queries.test_allocations import allocation_history
+from tests.unit.rooms.queries.test_room_status import history_of
 
 ALL = 10_000
 
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
-def test_every_request_has_the_story_that_the_log_tells(steps: list[Any]) -> None:
+def test_request_lifecycles_agree_with_the_log(steps: list[Any]) -> None:
     driver = play(steps)
-    requests = RequestQuery(told(driver))
-    stories = requests.search(limit=ALL)
-    assert [one.number for one in stories] == [
+    requests = RequestQuery(history_of(driver))
+    lifecycles = requests.search(limit=ALL)
+    assert [lifecycle.number for lifecycle in lifecycles] == [
         batch.first_seq + entry.offset
         for batch in reversed(driver.batches) for entry in reversed(batch.entries)
         if entry.type in ("Reserved", "Denied")
     ]  # fmt: skip
-    assert all(requests.story(one.number) == one and one in requests.with_id(one.transaction_id) for one in stories)
-    had = [one for one in stories if one.result in (CONFIRMED, RELEASED) or (one.result == CLOSED and one.answered)]
-    assert sorted(map(_as_allocation, had)) == sorted(map(_facts, folded(driver).all()))
+    assert all(
+        requests.story(lifecycle.number) == lifecycle and lifecycle in requests.with_id(lifecycle.transaction_id)
+        for lifecycle in lifecycles
+    )
+    allocated = [
+        lifecycle
+        for lifecycle in lifecycles
+        if lifecycle.result in (CONFIRMED, RELEASED) or (lifecycle.result == CLOSED and lifecycle.answered)
+    ]
+    assert sorted(map(_lifecycle_fields, allocated)) == sorted(
+        map(_allocation_fields, allocation_history(driver).all())
+    )
     holds = {hold.seq: hold for hold in driver.machine.inventory.holds.due(1 << 60, ALL)}
-    assert {one.number: one.deadline_us for one in stories if one.result == HELD} == {
+    assert {lifecycle.number: lifecycle.deadline_us for lifecycle in lifecycles if lifecycle.result == HELD} == {
         seq: driver.machine.inventory.holds.deadline_us(hold) for seq, hold in holds.items()
     }
 
 
-def _as_allocation(one: RequestLifecycle) -> tuple[Any, ...]:
-    assert one.answered is not None
-    ended = (one.ended.ts_us, one.ended.actor, one.ended.reason or "") if one.ended else (0, "", "")
+def _lifecycle_fields(lifecycle: RequestLifecycle) -> tuple[Any, ...]:
+    assert lifecycle.answered is not None
+    ended = (
+        (lifecycle.ended.ts_us, lifecycle.ended.actor, lifecycle.ended.reason or "") if lifecycle.ended else (0, "", "")
+    )
     return (
-        one.term, one.faculty_id, one.faculty, one.program_id, one.program, one.asked_as or "", one.transaction_id,
-        *map(list, (one.classrooms, one.labs, one.mobile)), *one.answered, one.result, *ended,
-    )  # fmt: skip
+        lifecycle.term,
+        lifecycle.faculty_id,
+        lifecycle.faculty,
+        lifecycle.program_id,
+        lifecycle.program,
+        lifecycle.asked_as or "",
+        lifecycle.transaction_id,
+        *map(list, (lifecycle.classrooms, lifecycle.labs, lifecycle.mobile)),
+        *lifecycle.answered,
+        lifecycle.result,
+        *ended,
+    )
 
 
-def _facts(one: Allocation) -> tuple[Any, ...]:
+def _allocation_fields(allocation: Allocation) -> tuple[Any, ...]:
     return (
-        one.term, one.faculty_id, one.faculty, one.program_id, one.program, one.asked_as or "", one.transaction_id,
-        one.classrooms, one.labs, one.mobile, one.seq, one.confirmed, one.state, one.ended or 0, one.ended_by or "",
-        one.reason or "",
-    )  # fmt: skip
+        allocation.term,
+        allocation.faculty_id,
+        allocation.faculty,
+        allocation.program_id,
+        allocation.program,
+        allocation.asked_as or "",
+        allocation.transaction_id,
+        allocation.classrooms,
+        allocation.labs,
+        allocation.mobile,
+        allocation.seq,
+        allocation.confirmed,
+        allocation.state,
+        allocation.ended or 0,
+        allocation.ended_by or "",
+        allocation.reason or "",
+    )
 
 
 @pytest.fixture
@@ -68,7 +101,7 @@ def driver() -> Driver:
     return driver
 
 
-def test_a_story_says_how_it_ended_and_when(driver: Driver) -> None:
+def test_lifecycle_records_how_and_when_the_request_ended(driver: Driver) -> None:
     for name in ("yes", "no", "late", "back", "open"):
         driver.reserve(name, 1, 0)
         driver.now_us += 1_000
@@ -81,9 +114,9 @@ def test_a_story_says_how_it_ended_and_when(driver: Driver) -> None:
     driver.now_us += HOLD_MS * 1_000
     driver.expire()
     driver.reserve("held", 1, 0)
-    requests = RequestQuery(told(driver))
-    by_id = {one.transaction_id: one for one in requests.search()}
-    assert {name: one.result for name, one in by_id.items()} == {
+    requests = RequestQuery(history_of(driver))
+    by_id = {lifecycle.transaction_id: lifecycle for lifecycle in requests.search()}
+    assert {name: lifecycle.result for name, lifecycle in by_id.items()} == {
         "yes": CONFIRMED, "no": REJECTED, "late": EXPIRED, "back": RELEASED, "open": EXPIRED, "none": DENIED,
         "held": HELD,
     }  # fmt: skip
@@ -91,38 +124,46 @@ def test_a_story_says_how_it_ended_and_when(driver: Driver) -> None:
     assert (by_id["none"].answered, by_id["none"].deadline_us, by_id["none"].classrooms) == (None, None, ())
     assert by_id["late"].answered is not None and by_id["late"].answered.ts_us == driver.now_us
     driver.do(CloseTerm("2025-2", "operator:eva"))
-    closed = {one.transaction_id: one for one in RequestQuery(told(driver)).search(results=[CLOSED])}
-    assert {name: (one.answered is not None, one.ended and one.ended.actor) for name, one in closed.items()} == {
-        "yes": (True, "operator:eva"), "held": (False, "operator:eva"),
-    }  # fmt: skip
+    closed = {
+        lifecycle.transaction_id: lifecycle for lifecycle in RequestQuery(history_of(driver)).search(results=[CLOSED])
+    }
+    assert {
+        name: (lifecycle.answered is not None, lifecycle.ended and lifecycle.ended.actor)
+        for name, lifecycle in closed.items()
+    } == {
+        "yes": (True, "operator:eva"),
+        "held": (False, "operator:eva"),
+    }
 
 
 def test_requests_are_found_by_faculty_program_term_and_result(driver: Driver) -> None:
     driver.allocate("a", 1, 0, program="Ingeniería de Sistemas")
     driver.allocate("b", 1, 0, program="Sistemas y Computación")
     driver.reserve("c", 1, 0, faculty_id=2, faculty="Artes", program="Música", term="2026-1")
-    requests = RequestQuery(told(driver))
+    requests = RequestQuery(history_of(driver))
 
-    def found(**wanted: Any) -> str:
-        return "".join(one.transaction_id for one in requests.search(**wanted))
+    def matching_ids(**filters: Any) -> str:
+        return "".join(lifecycle.transaction_id for lifecycle in requests.search(**filters))
 
-    assert found() == "cba"
-    assert found(program="INGENIERIA") == "ba"  # the registered name, and the one that it came with
-    assert found(program="computacion") == "b"
-    assert found(faculty_ids=[2]) == found(term="2026-1") == found(results=[HELD]) == "c"
-    assert found(faculty_ids=[2], term="2025-2") == found(faculty_ids=[]) == found(program="x") == ""
+    assert matching_ids() == "cba"
+    assert matching_ids(program="INGENIERIA") == "ba"  # the registered name, and the one that it came with
+    assert matching_ids(program="computacion") == "b"
+    assert matching_ids(faculty_ids=[2]) == matching_ids(term="2026-1") == matching_ids(results=[HELD]) == "c"
+    assert (
+        matching_ids(faculty_ids=[2], term="2025-2") == matching_ids(faculty_ids=[]) == matching_ids(program="x") == ""
+    )
     newest = requests.search(limit=1)[0]
-    assert found(before=newest.number) == "ba"
+    assert matching_ids(before=newest.number) == "ba"
     assert requests.story(newest.number + 1) is None
     driver.allocate("d", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis A"))
     driver.allocate("e", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis B"))
-    requests = RequestQuery(told(driver))
-    assert found(program="tennis a") == found(program="esac 157 tennis A") == "d"
-    assert found(program="esac") == "ed"
+    requests = RequestQuery(history_of(driver))
+    assert matching_ids(program="tennis a") == matching_ids(program="esac 157 tennis A") == "d"
+    assert matching_ids(program="esac") == "ed"
 
 
-def test_1000_drawn_requests_have_the_reason_that_a_replay_gives() -> None:
-    """Each is decided once more, on the state that stood just before, by the machine itself."""
+def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
+    """Decide each request again on the state just before it, and compare the result with the explanation."""
     driver, random = Driver(RoomsMachine(CATALOG, hold_ms=HOLD_MS)), Random(16)
     driver.begin_epoch()
     for number in range(1_000):
@@ -138,42 +179,42 @@ def test_1000_drawn_requests_have_the_reason_that_a_replay_gives() -> None:
         driver.now_us += random.choice([1_000, HOLD_MS * 1_000])
         if number % 10 == 9:
             driver.do(CloseTerm(f"term-{number // 10}", "operator:ana"))
-    chronicle = told(driver)
-    requests, codes = RequestQuery(chronicle), set()
+    history = history_of(driver)
+    requests, codes = RequestQuery(history), set()
     state = driver.machine.fresh()
     for batch in driver.batches:
         for entry in batch.entries:
             if entry.type in ("Reserved", "Denied"):
-                story = requests.story(batch.first_seq + entry.offset)
-                assert story is not None
-                codes.add(_check_reason(state, chronicle, story, batch.ts_us))
+                lifecycle = requests.story(batch.first_seq + entry.offset)
+                assert lifecycle is not None
+                codes.add(_check_reason(state, history, lifecycle, batch.ts_us))
             fold(state, batch._replace(first_seq=batch.first_seq + entry.offset, entries=(entry._replace(offset=0),)))
     assert codes == {WHOLE, MOBILE, FEWER, NOT_ENOUGH}
     assert len(requests.search(limit=ALL)) == 1_000
 
 
-def _check_reason(state: RoomsMachine, chronicle: RequestHistory, story: RequestLifecycle, now_us: int) -> str:
-    """`state`: all events before the request's decision. Gives the reason's code."""
-    reason, term = reason_of(chronicle, story.number), state.inventory.terms[story.term]
-    asked = request(
-        story.transaction_id, story.asked_classrooms, story.asked_labs, program_id=story.program_id,
-        term=story.term, partial=story.partial,
+def _check_reason(state: RoomsMachine, history: RequestHistory, lifecycle: RequestLifecycle, now_us: int) -> str:
+    """Check a request's explanation against the `state` before its decision, and return the reason code."""
+    reason, term = reason_of(history, lifecycle.number), state.inventory.terms[lifecycle.term]
+    command = request(
+        lifecycle.transaction_id, lifecycle.asked_classrooms, lifecycle.asked_labs, program_id=lifecycle.program_id,
+        term=lifecycle.term, partial=lifecycle.partial,
     )  # fmt: skip
-    answer = state.decide(asked, now_us).answer
-    given = answer[1:4] if isinstance(answer, Proposal) else ((), (), ())
-    assert (story.classrooms, story.labs, story.mobile) == given
-    assert (reason.classrooms, reason.labs, reason.mobile) == tuple(map(len, given))
+    answer = state.decide(command, now_us).answer
+    granted_rooms = answer[1:4] if isinstance(answer, Proposal) else ((), (), ())
+    assert (lifecycle.classrooms, lifecycle.labs, lifecycle.mobile) == granted_rooms
+    assert (reason.classrooms, reason.labs, reason.mobile) == tuple(map(len, granted_rooms))
     free_classrooms, free_labs = term.classrooms().free, term.labs().free
     assert (reason.free_classrooms, reason.free_labs) == (free_classrooms, free_labs)
-    more = story.asked_classrooms + max(0, story.asked_labs - free_labs) - free_classrooms
-    assert reason.missing == max(0, more)
-    buildings = {room.building for room in CATALOG.rooms for rooms in given if room.id in rooms}
+    shortfall = lifecycle.asked_classrooms + max(0, lifecycle.asked_labs - free_labs) - free_classrooms
+    assert reason.missing == max(0, shortfall)
+    buildings = {room.building for room in CATALOG.rooms for rooms in granted_rooms if room.id in rooms}
     assert reason.building == (buildings.pop() if len(buildings) == 1 else None)
-    assert (reason.code == NOT_ENOUGH) == (story.result == DENIED)
+    assert (reason.code == NOT_ENOUGH) == (lifecycle.result == DENIED)
     return reason.code
 
 
-def test_others_are_those_who_waited_or_asked_within_a_minute(driver: Driver) -> None:
+def test_explanation_lists_competing_requests_from_the_previous_minute(driver: Driver) -> None:
     driver.reserve("elsewhere", 1, 0, term="2026-1")
     driver.allocate("long ago", 1, 0)
     driver.now_us += 61_000_000
@@ -181,30 +222,30 @@ def test_others_are_those_who_waited_or_asked_within_a_minute(driver: Driver) ->
     driver.reserve("waits", 1, 0)
     driver.reserve("asked", 1, 0)
     driver.reserve("later", 1, 0)
-    requests = RequestQuery(chronicle := told(driver))
-    [asked] = requests.with_id("asked")
-    others = [requests.story(number) for number in reason_of(chronicle, asked.number).others]
-    assert [one and one.transaction_id for one in others] == ["waits", "just before"]
+    requests = RequestQuery(history := history_of(driver))
+    [subject] = requests.with_id("asked")
+    competitors = [requests.story(number) for number in reason_of(history, subject.number).others]
+    assert [lifecycle and lifecycle.transaction_id for lifecycle in competitors] == ["waits", "just before"]
     with pytest.raises(KeyError):
-        reason_of(chronicle, 1)
+        reason_of(history, 1)
 
 
-def test_events_are_listed_with_what_they_are_about(driver: Driver) -> None:
+def test_event_log_lists_and_filters_events(driver: Driver) -> None:
     driver.allocate("t1", 1, 0)
     driver.reserve("t2", 1, 0, faculty_id=2, faculty="Artes")
     driver.now_us += HOLD_MS * 1_000
     driver.expire()
     driver.do(Release("t1", 1, "operator:ana", "the roof leaks"))
-    chronicle = told(driver)
-    log = EventLogReader(chronicle)
+    history = history_of(driver)
+    log = EventLogReader(history)
     entries = [(batch, entry) for batch in driver.batches for entry in batch.entries]
-    listed = log.events(limit=ALL)
-    assert [(one.seq, one.ts_us, one.epoch, one.type, one.actor) for one in reversed(listed)] == [
+    events = log.events(limit=ALL)
+    assert [(event.seq, event.ts_us, event.epoch, event.type, event.actor) for event in reversed(events)] == [
         (seq, batch.ts_us, batch.epoch, entry.type, entry.actor) for seq, (batch, entry) in enumerate(entries, 1)
     ]  # fmt: skip
-    [second] = RequestQuery(chronicle).with_id("t2")
-    assert {one.request for one in log.events(faculty_ids=[2])} == {second.number}
-    assert [one.type for one in log.events(faculty_ids=[2])] == ["Expired", "Reserved"]
-    assert [one.body for one in log.events(types=["TermOpened"])] == [{"term": "2025-2"}]
-    assert [one.seq for one in log.events(before=3)] == [2, 1]
+    [second] = RequestQuery(history).with_id("t2")
+    assert {event.request for event in log.events(faculty_ids=[2])} == {second.number}
+    assert [event.type for event in log.events(faculty_ids=[2])] == ["Expired", "Reserved"]
+    assert [event.body for event in log.events(types=["TermOpened"])] == [{"term": "2025-2"}]
+    assert [event.seq for event in log.events(before=3)] == [2, 1]
     assert log.event(0) is log.event(len(entries) + 1) is None

@@ -15,10 +15,10 @@ def test_only_the_rooms_of_new_events_count_as_changed():
     driver = Driver(machine())
     driver.allocate("first", 1, 0)
     history = RequestHistory.of(driver.batches)
-    changes, seq, known = RoomChanges(history), history.seq, len(driver.batches)
+    changes, seq, batch_count = RoomChanges(history), history.seq, len(driver.batches)
     [term] = history.terms
     proposal = driver.reserve("second", 1, 1, program_id=7, program="New")
-    for batch in driver.batches[known:]:
+    for batch in driver.batches[batch_count:]:
         history.apply(batch)
     assert changes.since(seq, term) == {*proposal.classrooms, *proposal.labs}
     assert changes.since(seq, term, among=["other", *proposal.labs]) == {*proposal.labs}
@@ -27,17 +27,17 @@ def test_only_the_rooms_of_new_events_count_as_changed():
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_updated_room_states_equal_new_ones(seed):
-    played = DatedHistory(seed)
-    history, random = played.history, played.random
+def test_incrementally_updated_room_states_equal_fresh_ones(seed):
+    generator = DatedHistory(seed)
+    history, random = generator.history, generator.random
     queries = {hours: RoomStatusQuery(history) for hours in ((), HOURS[1])}
     for _ in range(60):
-        sections = played.sections()
+        sections = generator.sections()
         if sections and random.random() < 0.3:
             section = random.choice(sections)
-            played.do(Release(section.transaction_id, section.faculty_id, OPERATOR, "canceled"))
+            generator.do(Release(section.transaction_id, section.faculty_id, OPERATOR, "canceled"))
         else:
-            played.do(played.next_command())
+            generator.do(generator.next_command())
         for hours, query in queries.items() if TERM in history.terms else ():
             for seq in (history.seq, history.seq - random.randrange(4)):
                 assert query.rooms(TERM, seq, hours) == RoomStatusQuery(history).rooms(TERM, seq, hours)

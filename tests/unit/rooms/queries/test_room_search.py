@@ -27,5 +27,5 @@ def test_the_meetings_in_one_room_are_those_of_the_whole_term_filtered():
     campus.close("A-1", TWO_WEEKS)
     query, days = campus.query, (october(5), october(28))
     for room in ("A-1", "A-2"):
-        expected = [one for one in query.meetings(query.sections, *days) if one.room == room]
+        expected = [meeting for meeting in query.meetings(query.sections, *days) if meeting.room == room]
         assert query.meetings_in(room, *days) == expected != []

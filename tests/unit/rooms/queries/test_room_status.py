@@ -1,4 +1,4 @@
-"""Rooms after any event are what a replay up to there says."""
+"""The room status at any event equals a replay up to that event."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
 
 
-def told(driver: Driver) -> RequestHistory:
-    """All that a driver has lived through."""
+def history_of(driver: Driver) -> RequestHistory:
     return RequestHistory.of(driver.batches)
 
 
@@ -32,21 +31,21 @@ def state_in(term: Term | None, position: int) -> str:
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
-def test_rooms_after_any_event_are_those_of_a_replay(steps: list[Any]) -> None:
+def test_room_status_at_any_event_equals_a_replay(steps: list[Any]) -> None:
     driver = play(steps)
-    campus = RoomStatusQuery(told(driver))
-    opened = {term.name: term.opened_seq for term in campus.terms()}
+    query = RoomStatusQuery(history_of(driver))
+    opened_seqs = {term.name: term.opened_seq for term in query.terms()}
     for batch, replayed in zip(driver.batches, replays(driver.machine, driver.batches), strict=True):
         inventory = replayed.inventory
-        for name, opened_seq in opened.items():
-            rooms, term = campus.rooms(name, batch.last_seq), inventory.terms.get(name)
+        for name, opened_seq in opened_seqs.items():
+            rooms, term = query.rooms(name, batch.last_seq), inventory.terms.get(name)
             if batch.last_seq < opened_seq:
                 assert rooms == []
                 continue
-            assert [one.state for one in rooms] == [state_in(term, position) for position in range(CATALOG.total)]
-            assert [one.room for one in rooms] == list(CATALOG.rooms)
+            assert [status.state for status in rooms] == [state_in(term, position) for position in range(CATALOG.total)]
+            assert [status.room for status in rooms] == list(CATALOG.rooms)
             if term is not None:
-                counts = campus.counts(name, batch.last_seq)
+                counts = query.counts(name, batch.last_seq)
                 assert counts[CLASSROOM] == (*term.classrooms()[:3], 0, term.mobile, 0)
                 assert counts[LAB] == (*term.labs()[:3], 0, 0, 0)
 
@@ -58,7 +57,7 @@ def driver() -> Driver:
     return driver
 
 
-def test_a_room_that_was_given_back_and_granted_anew_has_both_programs_in_order(driver: Driver) -> None:
+def test_reallocated_room_lists_both_assignments_in_order(driver: Driver) -> None:
     driver.allocate("first", 5, 5)
     driver.do(Release("first", 1, "operator:ana", "the roof leaks"))
     driver.allocate("second", 1, 0, program_id=2, program="Física")
@@ -66,16 +65,16 @@ def test_a_room_that_was_given_back_and_granted_anew_has_both_programs_in_order(
         batch.first_seq + entry.offset
         for batch in driver.batches for entry in batch.entries if entry.type == "Reserved"
     )  # fmt: skip
-    campus = RoomStatusQuery(told(driver))
-    assert campus.history("B1-c0") == [RoomAssignment("2025-2", first, False), RoomAssignment("2025-2", second, False)]
-    assert campus.history("B2-c0") == [RoomAssignment("2025-2", first, True)]  # for the fifth lab
-    assert campus.history("nowhere") == []
-    assert campus.rooms("2025-2")[0] == RoomState(CATALOG.rooms[0], TAKEN, second)
-    assert campus.rooms("2025-2", second)[0].state == HELD
+    query = RoomStatusQuery(history_of(driver))
+    assert query.history("B1-c0") == [RoomAssignment("2025-2", first, False), RoomAssignment("2025-2", second, False)]
+    assert query.history("B2-c0") == [RoomAssignment("2025-2", first, True)]  # for the fifth lab
+    assert query.history("nowhere") == []
+    assert query.rooms("2025-2")[0] == RoomState(CATALOG.rooms[0], TAKEN, second)
+    assert query.rooms("2025-2", second)[0].state == HELD
     driver.do(CloseTerm("2025-2", "operator:eva"))
-    assert {one.state for one in RoomStatusQuery(told(driver)).rooms("2025-2")} == {CLOSED}
+    assert {status.state for status in RoomStatusQuery(history_of(driver)).rooms("2025-2")} == {CLOSED}
 
 
-def test_a_term_that_was_never_opened_is_not_there(driver: Driver) -> None:
+def test_unknown_term_raises_key_error(driver: Driver) -> None:
     with pytest.raises(KeyError):
-        RoomStatusQuery(told(driver)).rooms("2025-2")
+        RoomStatusQuery(history_of(driver)).rooms("2025-2")

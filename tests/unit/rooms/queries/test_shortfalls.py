@@ -9,12 +9,12 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of
-from tests.unit.rooms.domain.test_meeting_times import told
+from tests.unit.rooms.domain.test_meeting_times import history_of
 from tests.unit.rooms.driver import Driver
 
 TERM, ANA = "2025-2", "operator:ana"
 ROOMS = [("A1", 40, ("pc",)), ("A2", 50, ("pc",)), ("A3", 60, ()), ("A4", 30, ("pc",))]
-WANTED = Requirements(40, ("pc",), hours=hours_of(["MO 09:00-11:00"]), group="07")
+REQUIREMENTS = Requirements(40, ("pc",), hours=hours_of(["MO 09:00-11:00"]), group="07")
 DENIED = 4
 
 
@@ -26,49 +26,55 @@ def denied_section():
          ("Music", 40, "FR 09:00-11:00")), 1,
     ):  # fmt: skip
         driver.allocate(name, 1, 0, program_id=number, program=name, fit=Requirements(seats, hours=hours_of([when])))
-    assert ask(driver, "denied", WANTED).status == "DENIED"
+    assert ask(driver, "denied", REQUIREMENTS).status == "DENIED"
     return driver
 
 
-def ask(driver, transaction_id, fit):
-    return driver.reserve(transaction_id, 1, 0, program_id=9, program="Biology", fit=fit)
+def ask(driver, transaction_id, requirements):
+    return driver.reserve(transaction_id, 1, 0, program_id=9, program="Biology", fit=requirements)
 
 
 def shortfall(driver):
-    history = told(driver)
+    history = history_of(driver)
     number = history.decided[DENIED]
     return shortfall_of(history, number, reason_of(history, number))
 
 
-def test_the_rooms_with_the_fewest_conflicts_come_first_and_unrelated_requests_are_left_out():
-    found = shortfall(denied_section())
-    assert [(one.rooms, one.seats, [by.program for by in one.by]) for one in found.blocked] == [
-        (["A2"], [50], ["Math"]), (["A1"], [40], ["Art", "Law"]),
-    ]  # fmt: skip
-    assert not found.competitors
+def test_blocked_rooms_are_sorted_by_conflicts_and_omit_unrelated_requests():
+    result = shortfall(denied_section())
+    assert [
+        (blocked_room.rooms, blocked_room.seats, [by.program for by in blocked_room.by])
+        for blocked_room in result.blocked
+    ] == [
+        (["A2"], [50], ["Math"]),
+        (["A1"], [40], ["Art", "Law"]),
+    ]
+    assert not result.competitors
 
 
-def test_every_remedy_gives_the_room_that_it_names():
+def test_following_a_remedy_gets_the_room_that_it_names():
     remedies = shortfall(denied_section()).remedies
-    assert [one.kind for one in remedies] == ["move_other", *["other_time"] * 3, "fewer_seats", "without_feature"]
+    assert [remedy.kind for remedy in remedies] == ["move_other", *["other_time"] * 3, "fewer_seats", "without_feature"]
     for remedy in remedies:
         driver = denied_section()
         if remedy.other:
             change = Change(1, remedy.other, remedy.rooms[0], remedy.to)
             assert isinstance(driver.do(Correct("move", TERM, ANA, "why", changes=(change,))), TermChangeResult)
-        needs = tuple(need for need in WANTED.needs if need != remedy.feature)
-        fit = WANTED._replace(hours=remedy.hours or WANTED.hours, seats=remedy.seats or WANTED.seats, needs=needs)
-        assert list(ask(driver, "again", fit).classrooms) == remedy.rooms
+        needs = tuple(need for need in REQUIREMENTS.needs if need != remedy.feature)
+        requirements = REQUIREMENTS._replace(
+            hours=remedy.hours or REQUIREMENTS.hours, seats=remedy.seats or REQUIREMENTS.seats, needs=needs
+        )
+        assert list(ask(driver, "again", requirements).classrooms) == remedy.rooms
 
 
 @pytest.mark.parametrize("is_closed", [False, True])
-def test_remedies_follow_the_present_state(is_closed):
+def test_remedies_reflect_the_current_state(is_closed):
     driver = denied_section()
     driver.do(Release("Math", 1, ANA, "canceled"))
     assert shortfall(driver).remedies == [Remedy(RemedyKind.ASK_AGAIN, ["A2"])]
     if is_closed:
         driver.do(CloseTerm(TERM, ANA))
     else:
-        ask(driver, "again", WANTED)
+        ask(driver, "again", REQUIREMENTS)
     assert not shortfall(driver).remedies
     assert len(shortfall(driver).blocked) == 2

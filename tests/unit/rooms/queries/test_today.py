@@ -24,21 +24,21 @@ def pending(campus, today=FALL.first):
 
 
 def kinds(campus, today=FALL.first):
-    return [(one.name, one.kind) for one in pending(campus, today).sections]
+    return [(section.name, section.kind) for section in pending(campus, today).sections]
 
 
 def deny(campus, transaction_id, program, *hours, weeks=()):
-    fit = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
-    assert campus.reserve(transaction_id, 1, 0, fit=fit, program=program, program_id=99).status == "DENIED"
+    requirements = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
+    assert campus.reserve(transaction_id, 1, 0, fit=requirements, program=program, program_id=99).status == "DENIED"
 
 
 def grant(campus, transaction_id, program, *hours, weeks=()):
-    fit = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
-    campus.allocate(transaction_id, 1, 0, fit=fit, program=program, program_id=99)
+    requirements = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
+    campus.allocate(transaction_id, 1, 0, fit=requirements, program=program, program_id=99)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_grid_equals_a_count_from_the_replies(seed):
+def test_free_room_grid_equals_a_count_from_the_replies(seed):
     rng, labor_day = random.Random(seed), date(2026, 9, 7)
     rooms = [Room(f"{building}-{number}", "classroom", building, 40) for building in "AB" for number in range(3)]
     rooms.append(Room("A-01", "classroom", "A", 80, parts=("A-0", "A-1")))
@@ -49,8 +49,8 @@ def test_the_grid_equals_a_count_from_the_replies(seed):
         end = start + rng.choice([45, 60, 110])
         text = f"{DAYS[weekday]} {start // 60:02}:{start % 60:02}-{end // 60:02}:{end % 60:02}"
         weeks = weeks_of([str(week)] if week else [])
-        fit = Requirements(rng.choice([30, 30, 70]), hours=hours_of([text]), weeks=weeks)
-        for room in campus.reserve(f"t{number}", 1, 0, fit=fit).classrooms:
+        requirements = Requirements(rng.choice([30, 30, 70]), hours=hours_of([text]), weeks=weeks)
+        for room in campus.reserve(f"t{number}", 1, 0, fit=requirements).classrooms:
             if number % 5:  # the others stay held
                 campus.accept(f"t{number}")
             bookings.append(({"A-0", "A-1"} if room == "A-01" else {room}, weekday, start, end, week))
@@ -64,13 +64,15 @@ def test_the_grid_equals_a_count_from_the_replies(seed):
         grid = overview_of(history, TERM, day).day
         for hour in range(24):
             used = {
-                room for given, weekday, start, end, week in bookings for room in given
+                room for booked_rooms, weekday, start, end, week in bookings for room in booked_rooms
                 if weekday == day.weekday() and start < 60 * hour + 60 and 60 * hour < end
                 and (week == offset // 7 + 1 if week else day != labor_day)
             }  # fmt: skip
             free = {room.id for room in rooms[:-1]} - used - ({"B-2"} if day == sunday and hour in (9, 10) else set())
             assert {room.id for room in grid.total.free[hour]} == free, (day, hour)
-            assert [len(one.free[hour]) for one in grid.buildings] == [sum(b in room for room in free) for b in "AB"]
+            assert [len(building_grid.free[hour]) for building_grid in grid.buildings] == [
+                sum(b in room for room in free) for b in "AB"
+            ]
             assert grid.in_use[hour] == len(used)
             assert hour in grid.hours or not used
 
@@ -96,7 +98,7 @@ def test_a_denied_section_is_listed_once_until_it_gets_a_room():
     deny(campus, "first", "Biology", *MO_WE)
     deny(campus, "second", "Biology", *MO_WE)
     grant(campus, "exam", "Biology", "FR 08:00-10:00", weeks=["16"])
-    assert [(one.transaction_id, one.kind) for one in pending(campus).sections] == [("second", "no_room")]
+    assert [(section.transaction_id, section.kind) for section in pending(campus).sections] == [("second", "no_room")]
     grant(campus, "third", "Biology", "TU 08:00-10:00")
     assert kinds(campus) == []
 
@@ -108,10 +110,10 @@ def test_meetings_that_are_imported_separately_do_not_hide_each_other():
     deny(campus, ids[1], "Biology", MO_WE[1])
     grant(campus, ids[2], "Biology", "FR 08:00-10:00")
     deny(campus, ids[3], "Biology", MO_WE[0])
-    assert [one.transaction_id for one in pending(campus).sections] == [ids[1], ids[3]]
+    assert [section.transaction_id for section in pending(campus).sections] == [ids[1], ids[3]]
     campus.now_us += 60_000_000
     grant(campus, ids[4], "Biology", "TU 08:00-10:00")
-    assert [one.transaction_id for one in pending(campus).sections] == [ids[1]]
+    assert [section.transaction_id for section in pending(campus).sections] == [ids[1]]
 
 
 def test_a_denied_section_that_is_later_cross_listed_has_a_room():
@@ -123,7 +125,7 @@ def test_a_denied_section_that_is_later_cross_listed_has_a_room():
     assert kinds(campus) == []
 
 
-def test_past_dates_need_no_decision():
+def test_past_dates_are_not_listed_as_pending():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     deny(campus, "exam", "Exam", MO_WE[0], weeks=["3"])
@@ -141,13 +143,13 @@ def test_nothing_is_pending_after_the_term_or_once_it_is_closed():
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", None, allow_unplaced=True)
     assert kinds(campus) == [("Algebra", "no_room")]
-    after = overview_of(campus.history, TERM, date(2027, 1, 5))
-    assert (after.pending, after.day.day) == (((), ()), FALL.last)
+    overview = overview_of(campus.history, TERM, date(2027, 1, 5))
+    assert (overview.pending, overview.day.day) == (((), ()), FALL.last)
     campus.do(CloseTerm(TERM, ANA))
     assert pending(campus) == ((), ())
 
 
-def test_the_larger_room_on_offer_is_the_one_that_an_amendment_takes():
+def test_suggested_larger_room_is_the_one_that_an_amendment_assigns():
     campus = Campus(30, 65, 90, 50)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", MO_WE[1], seats=60, weeks=["9"])
@@ -162,7 +164,7 @@ def test_the_larger_room_on_offer_is_the_one_that_an_amendment_takes():
     assert kinds(campus) == []
 
 
-def test_the_term_in_progress_replaces_a_default_that_is_not():
+def test_term_in_progress_takes_precedence_over_the_default_term():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     campus.do(SetTermDates("spring", "2027-1", ANA, first="2027-01-11", last="2027-05-07"))

@@ -1,4 +1,4 @@
-"""How much of the rooms' time is used, and how full they are then."""
+"""Room utilization: the share of time in use and of seats filled."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ def driver() -> Driver:
     return driver
 
 
-def uses(driver: Driver) -> UtilizationQuery:
-    past = RequestHistory.of(driver.batches)
-    return UtilizationQuery(past, TERM, DAY)
+def utilization_of(driver: Driver) -> UtilizationQuery:
+    history = RequestHistory.of(driver.batches)
+    return UtilizationQuery(history, TERM, DAY)
 
 
-def test_only_hours_that_count_are_used_and_unknown_students_fill_no_seats(driver: Driver) -> None:
+def test_utilization_counts_only_opening_hours_and_known_enrollments(driver: Driver) -> None:
     driver.allocate("t1", 1, 0, fit=Requirements(60, hours=hours_of(["MO 16:00-20:00", "TU 08:00-10:00"])))
     hour = hours_of(["MO 08:00-09:00"])
     driver.allocate("t2", 1, 0, faculty_id=2, faculty="Artes", fit=Requirements(needs=("B1",), hours=hour))
@@ -40,20 +40,25 @@ def test_only_hours_that_count_are_used_and_unknown_students_fill_no_seats(drive
     driver.allocate("t4", 1, 0, fit=Requirements(needs=("C2",)))
     driver.do(Correct("c1", TERM, "operator:ana", "flood", closes=("C1",)))
     driver.reserve("t5", 1, 0, fit=Requirements(needs=("B1",), hours=hours_of(["MO 12:00-13:00"])))
-    found = uses(driver)
-    assert found.by_building() == {
+    query = utilization_of(driver)
+    assert query.by_building() == {
         "A": Utilization(2, 1_200, 240, 240, 60 / 80), "B": Utilization(1, 600, 240, 180, 10 / 40),
         "C": Utilization(1, 600, 600, 0, None),
     }  # fmt: skip
-    assert {room.id: use.used for room, use in found.by_room().items()} == {"A1": 120, "A2": 120, "B1": 240, "C2": 600}
-    assert {name: (use.rooms, use.used) for name, use in found.by_faculty().items()} == {
+    assert {room.id: usage.used for room, usage in query.by_room().items()} == {
+        "A1": 120,
+        "A2": 120,
+        "B1": 240,
+        "C2": 600,
+    }
+    assert {name: (usage.rooms, usage.used) for name, usage in query.by_faculty().items()} == {
         "Ingeniería": (4, 1_020), "Artes": (1, 60),
     }  # fmt: skip
-    assert found.whole().share == 1_080 / 2_400
+    assert query.whole().share == 1_080 / 2_400
 
 
-def test_a_closed_term_was_used_as_it_was_last(driver: Driver) -> None:
+def test_closing_a_term_does_not_change_its_utilization(driver: Driver) -> None:
     driver.allocate("t1", 1, 0, fit=Requirements(30))
-    before = uses(driver).whole()
+    usage_before = utilization_of(driver).whole()
     driver.do(CloseTerm(TERM, "operator:ana"))
-    assert uses(driver).whole() == before == Utilization(5, 3_000, 600, 600, 30 / 40)
+    assert utilization_of(driver).whole() == usage_before == Utilization(5, 3_000, 600, 600, 30 / 40)
