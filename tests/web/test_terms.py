@@ -53,6 +53,8 @@ def test_a_term_gets_dates_and_a_break_and_one_date_is_booked(site: Site, visit:
     page.locator("#inicio").fill("2031-10-13")
     page.locator("#fin").fill("2031-10-17")
     page.get_by_role("button", name="Agregar receso").click()
+    # The old page has this button too, but ignores it while it is submitting another form.
+    expect(page.locator("#breaks tbody tr")).to_have_count(2)
     page.get_by_role("button", name="Quitar Boyacá").click()
     expect(page.locator("#breaks tbody tr")).to_have_text([re.compile("Exámenes13 al 17 de octubre")])
     visit.check_look(page, "term-dates")
@@ -78,6 +80,35 @@ def test_a_term_gets_dates_and_a_break_and_one_date_is_booked(site: Site, visit:
     changed = aulario("request", "--change", transaction, "--when", "Nov 5 8-9", "--dir", site.cluster.directory)
     assert "Charla (November 5, 8:00–9:00, 50 students)" in changed.stdout, changed.stderr
     site.run("term", "close", "2031-2", "--yes")
+
+
+def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: Visitor, tmp_path: Path) -> None:
+    term, rooms = "2034-1", tmp_path / "aulas.csv"
+    rooms.write_text(ROOMS, encoding="utf-8")
+    site.run("term", "open", term, "--rooms", rooms, "--yes")
+    site.run("term", "dates", term, "2034-01-09", "2034-04-28", "--pause", "2034-03-20 Festivo")
+    site.run("request", "Química", 1, 0, "--faculty", 2, "--term", term, "--seats", 30)
+    room_map, terms = visit(f"/aulas?periodo={term}"), visit("/periodos")
+    dates, request = visit(f"/periodos/fechas?periodo={term}"), visit(f"/solicitudes?periodo={term}")
+    request.get_by_role("link", name="Química").click()
+    expect(request.locator(".given")).to_contain_text("101")
+
+    site.run("room", "close", "101", "--move", "--reason", "pintura", "--term", term)
+    expect(room_map.locator("#plan a.closed")).to_have_attribute("title", re.compile("^101, "))
+    expect(room_map.locator("#plan a.taken")).to_have_attribute("title", re.compile("^102, .*Química"))
+    expect(request.locator(".given")).to_contain_text("102")
+
+    site.run("term", "dates", term, "--pause", "2034-04-03 Pascua")
+    expect(dates.locator("#breaks tbody tr")).to_have_text([re.compile("^Festivo"), re.compile("^Pascua")])
+    expect(terms.locator("#terms tr", has_text=term)).to_contain_text("Pascua")
+
+    rooms.write_text(ROOMS + "Norte;100;Salón;20\n", encoding="utf-8")
+    site.run("term", "open", term, "--rooms", rooms, "--yes")
+    expect(room_map.locator("#plan a.room")).to_have_count(4)
+    expect(room_map.locator("#plan a.taken")).to_have_attribute("title", re.compile("^102, .*Química"))
+
+    site.run("term", "close", term, "--yes")
+    expect(request.get_by_role("link", name="Liberar")).to_have_count(0)
 
 
 def test_a_term_gets_its_rooms_from_a_list(visit: Visitor, tmp_path: Path) -> None:

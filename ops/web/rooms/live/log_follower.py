@@ -36,6 +36,9 @@ READ_WITHIN_S: Final = 2.0
 RETRY_S: Final = 5.0
 """The delay before reopening an unreadable log, which may have been repaired in the meantime."""
 
+TERM_EVENTS: Final = frozenset({"TermOpened", "TermRelisted", "TermDated", "TermClosed", "Corrected"})
+"""The events that change a term without belonging to one request."""
+
 
 class FollowerStatus(NamedTuple):
     """How up to date the read model is.
@@ -56,11 +59,16 @@ class FollowerStatus(NamedTuple):
 
 
 class HistoryUpdate(NamedTuple):
-    """The terms and request numbers affected by newly applied events, up to event `seq`."""
+    """The terms and request numbers affected by newly applied events, up to event `seq`.
+
+    `has_term_event` is true if one of the events was a correction or another of TERM_EVENTS. Those can also affect
+    requests that `requests` does not list.
+    """
 
     seq: int
     terms: Collection[str]
     requests: Collection[int]
+    has_term_event: bool = False
 
 
 def _newest_snapshot(config: ClusterConfig) -> RequestHistory:
@@ -232,7 +240,11 @@ class LogFollower:
         history = self.chronicle
         rows = history.rows_after(seq)
         terms = {history.wish_of(row).term for row in rows}
-        terms |= {
-            term.name for term in history.terms.values() if term.opened_seq > seq or (term.closed_seq or 0) > seq
-        }  # fmt: skip
-        return HistoryUpdate(history.seq, terms, {history.decided[row] for row in rows})
+        requests = {history.decided[row] for row in rows}
+        has_term_event = False
+        for event_seq in range(seq + 1, history.seq + 1):
+            event = history.note(event_seq)
+            if event is not None and event.type in TERM_EVENTS and event.body:  # other applications' bodies are empty
+                terms.add(dict(event.body)["term"])
+                has_term_event = True
+        return HistoryUpdate(history.seq, terms, requests, has_term_event)

@@ -95,7 +95,7 @@ def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
             request, "rooms/campus.html", plan=plan, buildings=buildings, search=search,
             summary=summary(fitting, say), counts=fitting.counts(), terms=plans.terms(),
             unclear=times_typed(search.when, plan.calendar, say).problem, term=address_of(plan, plans),
-            closures=closures_in_words(plan.closures(), say), closures_version=plans.closures_version(plan.term),
+            closures=closures_in_words(plan.closures(), say), map_version=plans.map_version(plan.term),
             unbroken=unbroken,
             address=f"{address_of(plan, plans)}{when_query}", found=_search_query(plan, plans, search), detail=detail,
             is_sample=plans.has_sample_rooms(plan.term) and operator_of(person_of(request)) is not None,

@@ -18,10 +18,7 @@ const chosen = () => plan.querySelector("[aria-current]");
 on("campus", (change) => {
   if (change.about !== plan.dataset.live) return true;
   if (!("hasBegun" in plan.dataset)) return false; // the term may have opened with different rooms
-  if (plan.dataset.closures !== String(change.closures)) {
-    plan.dataset.closures = change.closures;
-    return false; // the rooms' titles name the dates of closures
-  }
+  if (plan.dataset.version !== String(change.version)) return false; // more than the rooms' states has changed
   const all = cells();
   let at = 0;
   let isChosenNew = false;

@@ -178,12 +178,18 @@ class RoomMapBuilder:
             runs.append([len(list(alike)), state, is_mobile, ", ".join(self._owner(request) or ())])
         counts = Counter((room.state, room.room.kind) for room in rooms)
         summaries = {language: _headline(counts, texts_of(language)) for language in LANGUAGES}
-        return {"about": f"campus/{term}", "runs": runs, "summary": summaries, "closures": self.closures_version(term)}
+        return {"about": f"campus/{term}", "runs": runs, "summary": summaries, "version": self.map_version(term)}
 
-    def closures_version(self, term: str) -> int:
-        """Return a number that changes when the dates in the rooms' tooltips do, so that an open map reloads them."""
-        closures = limited_closures(self._follower.chronicle, term).values()
-        return crc32(repr([(one.room, one.when.times, one.seq) for one in closures]).encode()) if closures else 0
+    def map_version(self, term: str) -> int:
+        """Return a number that changes with the room list, the term's dates and the closures for some dates.
+
+        A live update carries only the rooms' states, so an open map must be reloaded when any of these change.
+        """
+        history = self._follower.chronicle
+        if (found := history.terms.get(term)) is None:
+            return 0
+        closures = [(one.room, one.when.times, one.seq) for one in limited_closures(history, term).values()]
+        return crc32(repr((found.relisted_seqs, found.dated_seqs, closures)).encode())
 
     def _rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
@@ -344,4 +350,6 @@ def publish(hub: LiveUpdateHub, plans: RoomMapBuilder, change: HistoryUpdate) ->
             hub.publish({"about": f"campus/{term}"})
     for number in change.requests:
         hub.publish({"about": f"request/{number}"})
+    if change.has_term_event:
+        hub.publish({"about": "request/"})  # matches every request
     hub.publish({"about": "log/", "seq": change.seq})
