@@ -137,7 +137,7 @@ def routes(directory: Path, follower: LogFollower, plans: RoomMapBuilder) -> Seq
         found = find_feed(directory, request.path_params["code"])
         if found is None:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)
-        if follower.freshness().since_us is None:
+        if follower.freshness().since_us is None or not follower.has_caught_up():
             # Subscribers would delete every meeting that a partly read log lacks.
             return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
         workers = site_of(request).download_workers
