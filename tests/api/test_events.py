@@ -63,10 +63,14 @@ def test_the_number_of_streams_is_limited_and_closed_ones_do_not_count(api):
     def open_one():
         return streams.enter_context(event_stream(api, query))
 
+    def is_accepted():
+        return open_one().readline() == b": keep-alive\n"
+
     with ExitStack() as streams:
         for _ in range(STREAMS_MAX):
-            wait_for(lambda: open_one().status == 200, "a stream")
+            wait_for(is_accepted, "a stream")
         refused = open_one()
-        assert (refused.status, refused.headers["Retry-After"]) == (503, "1")
+        assert (refused.status, refused.headers["Retry-After"]) == (200, "1")
+        assert refused.read() == b": 100 streams are already open; send the same request again\nretry: 1000\n\n"
         streams.close()
-        wait_for(lambda: open_one().status == 200, "a free slot")
+        wait_for(is_accepted, "a free slot")

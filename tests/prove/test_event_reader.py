@@ -32,7 +32,7 @@ def poll(api: Api, events: list[Any]) -> None:
 
 def stream(api: Api, events: list[Any]) -> None:
     with event_stream(api, headers={"Last-Event-ID": str(events[-1]["seq"] if events else 0)}) as response:
-        assert response.status in (200, 503), response.read()
+        assert response.status == 200, response.read()
         for _, event in streamed_events(response):
             events.append(event)
 

@@ -18,7 +18,7 @@ from starlette.types import Receive, Scope, Send
 from nodes.keys.public_keys import KeysError
 from ops.web.api.endpoints import Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, forbidden, unauthorized, unavailable
+from ops.web.api.problems import EVENT_STREAM, ApiError, forbidden, unauthorized, unavailable
 from ops.web.api.validation import parse_body, parse_parameters
 from ops.web.conditional_requests import is_unchanged, validators
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
@@ -39,12 +39,13 @@ class Dispatcher:
         self._parameters = lru_cache(_CACHED_URLS)(self._parse_parameters)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request = Request(scope, receive)
         try:
-            response = await self._respond(Request(scope, receive))
+            response = await self._respond(request)
         except ClientDisconnect:
             return
         except ApiError as error:
-            response = error.response()
+            response = self._error_response(request, error)
         except HTTPException as error:  # from code that is shared with the pages
             response = _problem_of(error).response()
         except Exception:
@@ -74,6 +75,13 @@ class Dispatcher:
         response = result if isinstance(result, Response) else json_response(result)
         return _conditional(request, response) if endpoint.method == "GET" else response
 
+    def _error_response(self, request: Request, error: ApiError) -> Response:
+        if error.problem.status == 503 and wants_event_stream(request):
+            endpoint, _ = self._route(request.method, request.scope["raw_path"])
+            if EVENT_STREAM in endpoint.media_types:
+                return error.reconnect_response()
+        return error.response()
+
     def _parse_parameters(self, method: str, raw_path: bytes, query: bytes) -> Input | None:
         return parse_parameters(*self._route(method, raw_path), query)
 
@@ -97,6 +105,10 @@ class Dispatcher:
         if token is None:
             raise unauthorized()
         return Call(self._api, request, token)
+
+
+def wants_event_stream(request: Request) -> bool:
+    return request.method == "GET" and EVENT_STREAM in request.headers.get("accept", "")
 
 
 def json_response(value: object) -> Response:

@@ -11,6 +11,7 @@ from msgspec import Meta
 from starlette.responses import Response
 
 MEDIA_TYPE: Final = "application/problem+json"
+EVENT_STREAM: Final = "text/event-stream"
 RETRY_AFTER_S: Final = 1
 
 
@@ -37,6 +38,11 @@ class ApiError(Exception):
 
     def response(self) -> Response:
         return Response(msgspec.json.encode(self.problem), self.problem.status, self._headers, MEDIA_TYPE)
+
+    def reconnect_response(self) -> Response:
+        """Return a 503 as an event stream that ends at once, since an EventSource gives up on any status but 200."""
+        content = f": {self.problem.detail}\nretry: {RETRY_AFTER_S * 1_000}\n\n"
+        return Response(content, headers=self._headers, media_type=EVENT_STREAM)
 
 
 def bad_field(field: str, reason: str) -> ApiError:

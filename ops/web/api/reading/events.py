@@ -12,10 +12,10 @@ from msgspec import Meta, Raw, Struct
 from starlette.responses import Response, StreamingResponse
 from starlette.types import Message, Receive, Scope, Send
 
-from ops.web.api.dispatcher import json_response
+from ops.web.api.dispatcher import json_response, wants_event_stream
 from ops.web.api.endpoints import INTEGER_MAX, Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, bad_field, unavailable
+from ops.web.api.problems import EVENT_STREAM, ApiError, bad_field, unavailable
 from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, other_log, require_event
 from ops.web.api.reading.event_feed import EventFeed, LogUnreadable
 
@@ -28,7 +28,6 @@ CHECK_S: Final = 0.25
 
 READ_WITHIN_S: Final = 20
 SEND_WITHIN_S: Final = 60
-_STREAM: Final = "text/event-stream"
 
 Hash = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
 
@@ -88,7 +87,7 @@ class _EventStream(StreamingResponse):
     """A stream that holds a slot while it is open, and drops a client that has stopped reading."""
 
     def __init__(self, chunks: AsyncIterator[bytes], slots: _ConcurrencyLimit) -> None:
-        super().__init__(chunks, media_type=_STREAM)
+        super().__init__(chunks, media_type=EVENT_STREAM)
         self._slots = slots
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -99,21 +98,22 @@ class _EventStream(StreamingResponse):
         try:
             with self._slots.taken(), suppress(TimeoutError):
                 await super().__call__(scope, receive, send_in_time)
-        except ApiError as error:
-            await error.response()(scope, receive, send)
+        except ApiError as error:  # no slot is free
+            await error.reconnect_response()(scope, receive, send)
 
 
 async def list_events(call: Call, parameters: EventQuery) -> EventPage | Response:
     """Return the committed events after a position, without gaps or repetitions.
 
     With `Accept: text/event-stream`, they arrive as server-sent events, and `Last-Event-ID` overrides `after`.
+    Instead of a 503, such a request gets a stream that has only a comment and a `retry` field.
     """
     api, request, after = call.api, call.request, parameters.after
     readers = api.service(EventReaders)
     await require_event(api, "after", after)
     if parameters.hash not in (None, api.history.hash_of(after).hex()):
         raise other_log("hash", f"event {after} has another hash")
-    if request.method == "GET" and _STREAM in request.headers.get("accept", ""):
+    if wants_event_stream(request):
         return _EventStream(_stream(call, await _resumed_position(call, after), parameters.limit), readers.streams)
     if parameters.wait:
         with readers.long_polls.taken():
@@ -167,4 +167,4 @@ def _check_access(call: Call) -> None:
     call.api.require_current_data()
 
 
-ENDPOINTS: Final = (Endpoint("GET", "/events", list_events, errors=(409,), media_types=[_STREAM]),)
+ENDPOINTS: Final = (Endpoint("GET", "/events", list_events, errors=(409,), media_types=[EVENT_STREAM]),)

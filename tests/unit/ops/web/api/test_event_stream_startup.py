@@ -1,0 +1,49 @@
+"""The API's responses while the web process has not read the log yet, as after a restart."""
+
+import asyncio
+
+import pytest
+
+from ops.cluster.directory import config_in_force
+from ops.web.api.app import ENDPOINTS
+from ops.web.api.dispatcher import Dispatcher
+from ops.web.api.handler_context import ApiContext
+from ops.web.api.tokens import READ_ONLY
+from ops.web.rooms.live.log_follower import LogFollower
+from tests.unit.ops.command import aulario
+
+STREAM = "text/event-stream"
+
+
+@pytest.fixture(scope="module")
+def get(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("c") / "c"
+    assert aulario("init", "--dir", directory, "--faculties", 1).returncode == 0
+    config = config_in_force(directory)
+    api = ApiContext(config, directory, LogFollower(config))
+    valid_token = api.tokens.create("reader", [READ_ONLY])
+
+    def get(path, accept, token=valid_token):
+        headers = [(b"accept", accept.encode()), (b"authorization", f"Bearer {token}".encode())]
+        scope = {"type": "http", "method": "GET", "raw_path": path.encode(), "query_string": b"", "headers": headers}
+        sent = asyncio.Queue()
+        asyncio.run(Dispatcher(api, ENDPOINTS)(scope, asyncio.Queue().get, sent.put))
+        start, body = sent.get_nowait(), sent.get_nowait()
+        return start["status"], dict(start["headers"])[b"content-type"].decode(), body["body"].decode()
+
+    return get
+
+
+def test_a_stream_request_gets_status_200_and_a_retry_field(get):
+    status, content_type, content = get("/api/events", STREAM)
+    assert (status, content_type.partition(";")[0]) == (200, STREAM)
+    assert content == ": the web server is still reading the log; send the same request again\nretry: 1000\n\n"
+
+
+@pytest.mark.parametrize(("path", "accept"), [("/api/events", "application/json"), ("/api/rooms", STREAM)])
+def test_other_requests_get_status_503(get, path, accept):
+    assert get(path, accept)[:2] == (503, "application/problem+json")
+
+
+def test_a_stream_request_with_an_invalid_token_gets_status_401(get):
+    assert get("/api/events", STREAM, token="revoked")[0] == 401
