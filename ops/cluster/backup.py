@@ -32,6 +32,7 @@ from nodes.replication.datadir import initialise, restore_register
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.cluster.application_lookup import kinds_of, principals_of
+from ops.cluster.backup_web import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
 from ops.cluster.directory import config_in_force, config_path, write_whole
 from ops.cluster.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
@@ -50,10 +51,11 @@ BATCHES_AT_ONCE: Final = 1_000
 @click.argument("target", type=click.Path(file_okay=False, path_type=Path))
 @directory_option
 def backup(target: Path, directory: Path) -> None:
-    """Copy a cluster's committed log and configuration to TARGET, and verify the copy. The cluster may be running.
+    """Copy a cluster's committed log, configuration and calendar feeds to TARGET, and verify the copy.
 
-    Run it again to append the events committed since. The backup is complete only if the exit status is 0; after a
-    failure, the previous backup in TARGET remains valid. TARGET contains no secret keys or passwords.
+    The cluster may be running. Run it again to append the events committed since. The backup is complete only if the
+    exit status is 0; after a failure, the previous backup in TARGET remains valid. TARGET contains no secret keys,
+    passwords, tokens or feed URLs.
 
     \b
     Example:
@@ -70,6 +72,7 @@ def backup(target: Path, directory: Path) -> None:
     _copy_settings(config, directory, target)
     complete = _verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(signed, config, target, complete.seq)
+    write_web_backup(directory, target)
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
     click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
@@ -84,6 +87,8 @@ def restore(target: Path, directory: Path) -> None:
     The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
     lost, use `aulario init --only` instead: the new server copies the log from the other one.
 
+    Calendar feeds keep their URLs, and API tokens must be created again. Both are listed.
+
     The new cluster has the same addresses as the old one. To run both on one host, as in a rehearsal, start the new one
     with `aulario up --base-port`.
 
@@ -96,6 +101,7 @@ def restore(target: Path, directory: Path) -> None:
         raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
     complete = read_marker(target)
     _verify_copy(target / LOG, complete.cluster_id, complete)
+    web = read_web_backup(target)
     config = _restore_settings(directory, target)
     first = config.server(config.preferred)
     from_child(target / LOG, partial(_restore_log, target / LOG, first.data, config, complete.seq))
@@ -105,8 +111,11 @@ def restore(target: Path, directory: Path) -> None:
         if (numbers := target / PROGRAMS / str(faculty.id)).exists():
             faculty.data.mkdir(parents=True, exist_ok=True)
             shutil.copy(numbers, faculty.data / PROGRAMS_FILE)
+    if web is not None:
+        restore_feeds(web, directory)
     write_whole(config_path(directory), render(config, directory, for_editing=True))
     click.echo(f"{directory}: cluster {config.cluster_id}, {count(complete.seq, 'event')}")
+    print_feeds_and_tokens(web, directory)
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     click.echo(f"next: {start}", err=True)
     # With a chat, the original uses two ranges of ports.

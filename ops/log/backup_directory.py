@@ -6,6 +6,7 @@
     keys/          allowed public keys, except those that `aulario restore` generates
     signers/       the servers' public keys, to verify the checkpoints
     programs/ID    the program ids that a faculty has assigned
+    web.json       the calendar feeds and the names of the API tokens; older backups lack it
     complete       the last event that was copied and verified; written last
 
 A backup contains no secret keys.
@@ -26,6 +27,7 @@ LOG: Final = "log"
 ROOMS: Final = "rooms.csv"
 SIGNERS: Final = "signers"
 PROGRAMS: Final = "programs"
+WEB: Final = "web.json"
 COMPLETE: Final = "complete"
 
 

@@ -35,28 +35,39 @@ class Feed(NamedTuple):
 def create_feed(directory: Path, kind: str, name: str) -> tuple[Feed, str]:
     """Create a feed in the cluster in `directory`. Return it with the path of its URL. Raises OSError."""
     code = secrets.token_hex(_CODE_BYTES)
-    path = _file_of(directory, code)
+    feed = store_feed(directory, _hash(code), kind, name, time.time_ns() // 1_000)
+    return feed, f"{FEED_PATH}{code}.ics"
+
+
+def store_feed(directory: Path, code_hash: str, kind: str, name: str, created_us: int) -> Feed:
+    """Write the file of a new or restored feed, and return the feed. Raises OSError."""
+    path = _folder(directory) / code_hash
     make_directory(web_directory(directory), 0o700)
-    fields = {"kind": kind, "name": quote(name, safe=" "), "created_us": str(time.time_ns() // 1_000)}
+    fields = {"kind": kind, "name": quote(name, safe=" "), "created_us": str(created_us)}
     store(path, fields, directory_mode=0o700, mode=0o600)
-    return _load(path), f"{FEED_PATH}{code}.ics"
+    return _load(path)
 
 
 def find_feed(directory: Path, code: str) -> Feed | None:
     """Return the feed with this code, or None if it is unknown or revoked. Raises KeysError."""
     try:
-        return _load(_file_of(directory, code))
+        return _load(_folder(directory) / _hash(code))
     except FileNotFoundError:
         return None
 
 
 def list_feeds(directory: Path) -> list[Feed]:
     """Return all feeds, oldest first. Raises KeysError or OSError."""
-    feeds = []
+    return list(feeds_by_hash(directory).values())
+
+
+def feeds_by_hash(directory: Path) -> dict[str, Feed]:
+    """Return all feeds by the hash of their code, oldest first. Raises KeysError or OSError."""
+    feeds = {}
     for path in _files(directory):
         with suppress(FileNotFoundError):  # revoked concurrently
-            feeds.append(_load(path))
-    return sorted(feeds, key=lambda feed: feed.created_us)
+            feeds[path.name] = _load(path)
+    return dict(sorted(feeds.items(), key=lambda item: item[1].created_us))
 
 
 def revoke_feed(directory: Path, feed_id: str) -> Feed | None:
@@ -74,8 +85,8 @@ def _folder(directory: Path) -> Path:
     return web_directory(directory) / "calendars"
 
 
-def _file_of(directory: Path, code: str) -> Path:
-    return _folder(directory) / sha256(code.encode()).hexdigest()
+def _hash(code: str) -> str:
+    return sha256(code.encode()).hexdigest()
 
 
 def _files(directory: Path) -> list[Path]:

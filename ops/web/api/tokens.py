@@ -14,7 +14,7 @@ import secrets
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -60,9 +60,9 @@ class TokenStore:
     """Create, verify and revoke the tokens of a cluster. Methods raise OSError, or KeysError for a damaged file."""
 
     def __init__(self, directory: Path, people: UserSessions) -> None:
-        self._folder = web_directory(directory) / "tokens"
+        self._directory, self._folder = directory, _folder(directory)
         self._people = people
-        self._load = lru_cache(TOKENS_MAX)(self._read)  # a token's file never changes
+        self._load = lru_cache(TOKENS_MAX)(partial(_read, self._folder))  # a token's file never changes
 
     def create(self, name: str, principals: Sequence[Principal], creator: str = "") -> str:
         """Create and return a token. Raises TokenRefused, or KeysError if a principal has no key on this machine."""
@@ -103,11 +103,7 @@ class TokenStore:
 
     def all(self) -> list[Token]:
         """Return all tokens, oldest first, including those whose keys were revoked."""
-        tokens = []
-        for path in self._folder.glob("[!.]*"):
-            with suppress(FileNotFoundError):  # revoked concurrently
-                tokens.append(self._load(path.name))
-        return sorted(tokens, key=lambda token: token.created_us)
+        return list_tokens(self._directory)
 
     def named(self, name: str) -> Token | None:
         return next((token for token in self.all() if token.name == name), None)
@@ -128,15 +124,29 @@ class TokenStore:
         finally:
             os.close(descriptor)
 
-    def _read(self, digest: str) -> Token:
-        path = self._folder / digest
-        fields = strings_in(path, read(path)[1])
-        try:
-            pairs = (pair.split("=") for pair in fields["keys"].split())
-            keys = {principal(unquote(owner), KINDS): key for owner, key in pairs}
-            return Token(digest, fields["name"], keys, int(fields["created_us"]), unquote(fields["creator"]))
-        except (KeyError, ValueError):
-            raise malformed(path, "it does not describe a token; delete it") from None
+
+def list_tokens(directory: Path) -> list[Token]:
+    """Return the tokens of the cluster in `directory`, oldest first. Raises KeysError or OSError."""
+    folder, tokens = _folder(directory), []
+    for path in folder.glob("[!.]*"):
+        with suppress(FileNotFoundError):  # revoked concurrently
+            tokens.append(_read(folder, path.name))
+    return sorted(tokens, key=lambda token: token.created_us)
+
+
+def _folder(directory: Path) -> Path:
+    return web_directory(directory) / "tokens"
+
+
+def _read(folder: Path, digest: str) -> Token:
+    path = folder / digest
+    fields = strings_in(path, read(path)[1])
+    try:
+        pairs = (pair.split("=") for pair in fields["keys"].split())
+        keys = {principal(unquote(owner), KINDS): key for owner, key in pairs}
+        return Token(digest, fields["name"], keys, int(fields["created_us"]), unquote(fields["creator"]))
+    except (KeyError, ValueError):
+        raise malformed(path, "it does not describe a token; delete it") from None
 
 
 def _hash(secret: str) -> str:

@@ -1,0 +1,55 @@
+"""Backups made by earlier versions can be restored."""
+
+import shutil
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from ops.web.calendar_feeds import find_feed, list_feeds
+from tests.replay.stored_cluster import unpacked
+from tests.unit.ops.command import aulario
+
+ARCHIVE = Path(__file__).with_name("backup-format-1.tar.xz")
+"""A backup of the stored cluster, made before backups had a `web.json`."""
+
+WEB_FORMAT_1 = Path(__file__).with_name("backup-web-format-1.json")
+FEED_CODE = "d4330c79dd3baa0136e3a6277ef7080f"
+
+
+@pytest.fixture
+def backup(tmp_path):
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extraction_filter = getattr(tarfile, "tar_filter", None)
+        archive.extractall(tmp_path)
+    return tmp_path / "backup"
+
+
+def test_a_backup_without_feeds_restores_and_says_so(backup, tmp_path):
+    restored = aulario("restore", backup, "--dir", tmp_path / "new")
+    assert restored.returncode == 0, restored.stderr
+    assert "has no calendar feeds or API tokens" in restored.stdout
+    assert list_feeds(tmp_path / "new") == []
+    allocations = aulario("allocations", tmp_path / "new/server-a", "--all", "-o", "json")
+    assert allocations.stdout == unpacked(tmp_path / "original").allocations
+
+
+def test_feeds_and_tokens_in_format_1_are_restored_and_listed(backup, tmp_path):
+    shutil.copy(WEB_FORMAT_1, backup / "web.json")
+    restored = aulario("restore", backup, "--dir", tmp_path / "new")
+    feed = find_feed(tmp_path / "new", FEED_CODE)
+    assert (feed.kind, feed.name) == ("program", 'Cálculo "I"')
+    assert f'{feed.id}  program Cálculo "I"' in restored.stdout
+    assert "aulario web token new sis --as operator:local --as 'program:1/*' --dir " in restored.stdout
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [(b'"format":1', b'"format":2'), (b'"hash":"', b'"hash":"../'), (b"]}]}", b""), ("á".encode(), b"\xe1")],
+    ids=["newer format", "invalid hash", "truncated", "not UTF-8"],
+)
+def test_an_unreadable_feed_list_is_refused_before_anything_is_created(backup, tmp_path, old, new):
+    (backup / "web.json").write_bytes(WEB_FORMAT_1.read_bytes().replace(old, new))
+    restored = aulario("restore", backup, "--dir", tmp_path / "new")
+    assert (restored.returncode, (tmp_path / "new").exists()) == (4, False)
+    assert "web.json is damaged or from a newer version" in restored.stderr
