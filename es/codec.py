@@ -146,7 +146,7 @@ class BatchBuilder:
         Raise InvalidEvent or BatchFull.
         """
         entries, count, bytes_before = self.entries, len(self.entries), self.bytes
-        stored = []
+        stored_events = []
         try:
             for event in events:
                 fields = _as_stored(event)
@@ -155,21 +155,22 @@ class BatchBuilder:
                 entries.append(entry)
                 self._packed.append(packed)
                 self.bytes += len(packed)
-                stored.append(fields)
+                stored_events.append(fields)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.truncate(count)
-            name = _type_of(events[len(stored)])
-            raise InvalidEvent(f"cannot store event {len(stored) + 1}{name}: {error}") from None
+            name = _describe_type(events[len(stored_events)])
+            raise InvalidEvent(f"cannot store event {len(stored_events) + 1}{name}: {error}") from None
         if self.bytes > ENTRIES_BYTES_MAX or len(entries) > BATCH_ENTRIES_MAX:
             size = self.bytes - bytes_before
             self.truncate(count)
-            if count and size <= ENTRIES_BYTES_MAX and len(stored) <= BATCH_ENTRIES_MAX:
+            if count and size <= ENTRIES_BYTES_MAX and len(stored_events) <= BATCH_ENTRIES_MAX:
                 raise BatchFull
             raise BatchTooLarge(
-                f"cannot store {len(stored)} event(s) of {size} bytes, beginning with {stored[0][0][:64]!r}: "
+                f"cannot store {len(stored_events)} event(s) of {size} bytes, "
+                f"beginning with {stored_events[0][0][:64]!r}: "
                 f"a batch holds at most {BATCH_ENTRIES_MAX} events and {ENTRIES_BYTES_MAX} bytes"
             )
-        return stored
+        return stored_events
 
     def truncate(self, count: int) -> None:
         """Remove all but the first `count` entries."""
@@ -181,7 +182,7 @@ class BatchBuilder:
         assert self.entries, "cannot seal an empty batch"
         header: bytes = _pack((FORMAT, self.epoch, self.first_seq, self.prev_hash, self.ts_us))
         data = b"".join((_SIX_FIELD_ARRAY_HEADER, header[1:], _array_header(len(self.entries)), *self._packed))
-        return _batch(self.epoch, self.first_seq, self.prev_hash, self.ts_us, tuple(self.entries), data)
+        return _make_batch(self.epoch, self.first_seq, self.prev_hash, self.ts_us, tuple(self.entries), data)
 
 
 def _as_stored(event: Sequence[Any]) -> StoredEvent:
@@ -224,11 +225,11 @@ def _to_plain(value: Any, depth: int = 0) -> Any:
     raise TypeError(f"{type(value).__name__} is not allowed; use None, bool, int, str, bytes or tuples of these")
 
 
-def _type_of(event: Any) -> str:
+def _describe_type(event: Any) -> str:
     return f" ({event[0][:64]!r})" if isinstance(event, tuple) and event and isinstance(event[0], str) else ""
 
 
-def _batch(
+def _make_batch(
     epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: tuple[LogEntry, ...], data: bytes
 ) -> Batch:
     last_seq = first_seq + len(entries) - 1
@@ -259,8 +260,8 @@ def decode_batch(data: bytes) -> Batch:
     if len(data) > BATCH_BYTES_MAX + 2048:  # earlier releases accepted up to 1 MiB + 1 KiB
         raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
-        format_version, epoch, first_seq, prev_hash, ts_us, raw = unpack_whole(data)
-        entries = tuple(map(LogEntry._make, raw))
+        format_version, epoch, first_seq, prev_hash, ts_us, raw_entries = unpack_whole(data)
+        entries = tuple(map(LogEntry._make, raw_entries))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"not a batch: {error}") from None
     if format_version != FORMAT:
@@ -275,7 +276,7 @@ def decode_batch(data: bytes) -> Batch:
     for offset, entry in enumerate(entries):
         if entry.offset != offset or type(entry.type) is not str or type(entry.application) is not str:
             raise RemoteProtocolError(f"entry {offset} of the batch is malformed")
-    return _batch(epoch, first_seq, prev_hash, ts_us, entries, data)
+    return _make_batch(epoch, first_seq, prev_hash, ts_us, entries, data)
 
 
 def stamp_of(data: bytes) -> BatchStamp:
@@ -283,8 +284,8 @@ def stamp_of(data: bytes) -> BatchStamp:
 
     Raise `RemoteProtocolError` if the header is malformed.
     """
-    epoch, first_seq, _, events = _header_of(data)
-    return BatchStamp(epoch, first_seq, first_seq + events - 1, sha256(data).digest())
+    epoch, first_seq, _, event_count = _header_of(data)
+    return BatchStamp(epoch, first_seq, first_seq + event_count - 1, sha256(data).digest())
 
 
 def prev_hash_of(data: bytes) -> bytes:

@@ -30,16 +30,16 @@ def keep_reserve() -> int:
     Return the number of descriptors available outside the reserve. It is below 1 if the host allows no more than the
     reserve.
     """
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     available = available_descriptors()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max(available, 1), hard))
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(available, 1), hard_limit))
     return available
 
 
 def available_descriptors() -> int:
     """Return what `keep_reserve` would return, without changing the limit."""
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    return (DESCRIPTORS_MAX if hard == resource.RLIM_INFINITY else min(hard, DESCRIPTORS_MAX)) - RESERVED
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return (DESCRIPTORS_MAX if hard_limit == resource.RLIM_INFINITY else min(hard_limit, DESCRIPTORS_MAX)) - RESERVED
 
 
 def with_reserve(act: Callable[[], T]) -> T:
@@ -50,13 +50,15 @@ def with_reserve(act: Callable[[], T]) -> T:
         if error.errno != errno.EMFILE:
             raise
     with _limit_lock:
-        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-        raised = soft + RESERVED if hard == resource.RLIM_INFINITY else min(soft + RESERVED, hard)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (raised, hard))
+        soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        raised_limit = (
+            soft_limit + RESERVED if hard_limit == resource.RLIM_INFINITY else min(soft_limit + RESERVED, hard_limit)
+        )
+        resource.setrlimit(resource.RLIMIT_NOFILE, (raised_limit, hard_limit))
         try:
             return act()
         finally:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (soft_limit, hard_limit))
 
 
 def open_file(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:

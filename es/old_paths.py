@@ -23,15 +23,17 @@ class OldPaths:
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if name.partition(".")[0] not in PACKAGES:
             return None
-        package, _, own = name.rpartition(".")
-        moved_to = MOVED.get(name) or (f"{MOVED[package]}.{own}" if package in MOVED else None)
+        package, _, short_name = name.rpartition(".")
+        moved_to = MOVED.get(name) or (f"{MOVED[package]}.{short_name}" if package in MOVED else None)
         if moved_to is None:
             return None
-        new = PathFinder.find_spec(moved_to, import_module(moved_to.rpartition(".")[0]).__path__)
-        if new is None:
+        new_spec = PathFinder.find_spec(moved_to, import_module(moved_to.rpartition(".")[0]).__path__)
+        if new_spec is None:
             return None
-        loader: Any = _MovedModuleLoader(new)
-        return ModuleSpec(name, loader, origin=new.origin, is_package=new.submodule_search_locations is not None)
+        loader: Any = _MovedModuleLoader(new_spec)
+        return ModuleSpec(
+            name, loader, origin=new_spec.origin, is_package=new_spec.submodule_search_locations is not None
+        )
 
 
 class _MovedModuleLoader:
@@ -41,8 +43,8 @@ class _MovedModuleLoader:
     names of all its parts. A package gets a proxy, so that its submodules are looked up by their old paths too.
     """
 
-    def __init__(self, new: ModuleSpec) -> None:
-        self._new = new
+    def __init__(self, new_spec: ModuleSpec) -> None:
+        self._new_spec = new_spec
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Let Python create an empty module."""
@@ -50,31 +52,35 @@ class _MovedModuleLoader:
     def exec_module(self, module: ModuleType) -> None:
         """Populate `module` from the module's new location, or replace it in `sys.modules` with the moved module."""
         if module.__name__ in SPLIT:
-            for part in (*SPLIT[module.__name__], self._new.name):
+            for part in (*SPLIT[module.__name__], self._new_spec.name):
                 vars(module).update(vars(_import_with_old_names(part)))
-        elif self._new.submodule_search_locations is None:
-            sys.modules[module.__name__] = _import_with_old_names(self._new.name)
+        elif self._new_spec.submodule_search_locations is None:
+            sys.modules[module.__name__] = _import_with_old_names(self._new_spec.name)
         else:
             vars(module)["__getattr__"] = lambda name: self._attribute(module.__name__, name)
 
     def get_code(self, name: str) -> CodeType | None:
         """Return the current module's code, for `python -m`."""
-        loader: Any = self._new.loader
-        code: CodeType | None = loader.get_code(self._new.name)
+        loader: Any = self._new_spec.loader
+        code: CodeType | None = loader.get_code(self._new_spec.name)
         return code
 
     def _attribute(self, package: str, name: str) -> Any:
-        old = f"{package}.{name}"
-        return import_module(old) if old in MOVED else getattr(_import_with_old_names(self._new.name), name)
+        old_path = f"{package}.{name}"
+        return (
+            import_module(old_path) if old_path in MOVED else getattr(_import_with_old_names(self._new_spec.name), name)
+        )
 
 
 def _import_with_old_names(name: str) -> ModuleType:
     """Import a module, and bind in it the old names of the renamed classes that it imports."""
     module = import_module(name)
-    for home, names in RENAMED.items():
-        for old, new in names.items():
-            if new in vars(module) and vars(module)[new] is getattr(sys.modules.get(home), new, None):
-                vars(module).setdefault(old, vars(module)[new])
+    for defining_module, names in RENAMED.items():
+        for old_name, new_name in names.items():
+            if new_name in vars(module) and vars(module)[new_name] is getattr(
+                sys.modules.get(defining_module), new_name, None
+            ):
+                vars(module).setdefault(old_name, vars(module)[new_name])
     return module
 
 
@@ -94,9 +100,9 @@ class OldNames:
 class _OldNamesLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        for old, new in RENAMED[self.name].items():
-            if new in vars(module):  # another distribution may have a module with this path
-                vars(module).setdefault(old, vars(module)[new])
+        for old_name, new_name in RENAMED[self.name].items():
+            if new_name in vars(module):  # another distribution may have a module with this path
+                vars(module).setdefault(old_name, vars(module)[new_name])
 
 
 def serve_old_paths() -> None:

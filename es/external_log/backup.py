@@ -35,12 +35,12 @@ class ExternalLogBackup(BackupRole):
         node = self.node
         is_behind = self.matched is None or self.primary_head_seq > node.commit_seq
         is_silent = self.silent_us(now_us) >= 2 * node.timing.beacon_us
-        if (is_behind or is_silent) and self._fetch_us is None and self._has_room:
+        if (is_behind or is_silent) and self._fetch_us is None and self._has_buffer_space:
             self._fetch(node.chain.head, now_us)
         if is_silent and now_us >= self._next_broadcast_us:
             self._next_broadcast_us = now_us + node.timing.beacon_us
-            end = node.chain.end_at_or_below(node.commit_seq)
-            node.tell(ENGINE.node, Ack(node.cluster_id, node.epoch, node.me, end.seq, end.hash))
+            commit_head = node.chain.end_at_or_below(node.commit_seq)
+            node.tell(ENGINE.node, Ack(node.cluster_id, node.epoch, node.me, commit_head.seq, commit_head.hash))
         if node.lagging:
             self._commit(now_us)
         node.save_commit_if_idle(now_us)
@@ -79,7 +79,7 @@ class ExternalLogBackup(BackupRole):
             self.heard_us = now_us
         self._fetch_us = None
         if node.chain.hash_at(answer.after_seq) != answer.hash:
-            self._diverged_below_commit(answer.after_seq)
+            self._halt_on_divergence(answer.after_seq)
             return
         epoch = node.chain.head.epoch
         super().on_batches(answer, now_us)
@@ -87,13 +87,13 @@ class ExternalLogBackup(BackupRole):
             node.last_ts_us = node.chain.head.ts_us  # discard log time taken from the deposed primary's beacons
         self._note_caught_up(now_us)
         if answer.commit_seq == answer.head_seq < node.commit_seq:
-            self._put_back(answer.commit_seq)
+            self._restore_lost_batches(answer.commit_seq)
 
     def _note_caught_up(self, now_us: int) -> None:
         if self.primary_head_seq <= self.node.commit_seq:
             self.level_us = now_us
 
-    def _put_back(self, end_seq: int) -> None:
+    def _restore_lost_batches(self, end_seq: int) -> None:
         """Append to the external log again the committed batches after `end_seq`, which it has lost.
 
         Other servers may do the same concurrently.
@@ -106,12 +106,15 @@ class ExternalLogBackup(BackupRole):
 
     def _fetch(self, after: LogHead, now_us: int) -> None:
         node = self.node
-        self._fetch_us, self._asked = now_us, node.chain.end_at_or_below(node.commit_seq)
-        node.tell(ENGINE.node, Fetch(node.cluster_id, node.epoch, node.me, self._asked.seq, self._asked.hash))
+        self._fetch_us, self._fetch_position = now_us, node.chain.end_at_or_below(node.commit_seq)
+        node.tell(
+            ENGINE.node,
+            Fetch(node.cluster_id, node.epoch, node.me, self._fetch_position.seq, self._fetch_position.hash),
+        )
 
     def _acknowledge(self) -> None:
         """Disable acknowledgements to the primary, because commits do not wait for a backup's copy."""
 
-    def _decoded(self, data: bytes) -> Batch:
+    def _decode(self, data: bytes) -> Batch:
         """Decode a batch of any epoch, since this server may first learn of an epoch from its batches."""
         return decode_batch(data)

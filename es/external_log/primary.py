@@ -32,11 +32,11 @@ class ExternalLogPrimary(PrimaryRole):
         that was sealed after the request has committed. If the open batch is empty, a ReadConfirmed event is added for
         this purpose.
         """
-        reads = len(self.reads)
+        reads_before = len(self.reads)
         refusal = super().submit(waiter, application, command, now)
         batch = self.open_batch
-        if len(self.reads) > reads and batch is not None and not batch.entries:
-            self._record_own(batch, ReadConfirmed())
+        if len(self.reads) > reads_before and batch is not None and not batch.entries:
+            self._record_kernel_event(batch, ReadConfirmed())
             self.reads[-1] = PendingRead(batch.last_seq, self.reads[-1].answer)
         return refusal
 
@@ -62,10 +62,10 @@ class ExternalLogPrimary(PrimaryRole):
     def _change_in_sync(self, now_us: int) -> None:
         """Disable changes to the set of in-sync servers, because commits wait only for the external log."""
 
-    def _seek_heir(self, now: ClockReading) -> None:
+    def _seek_successor(self, now: ClockReading) -> None:
         """Allow a planned handover as soon as no request is in flight.
 
         No successor has to be chosen: any server can read missing events from the external log.
         """
-        if self.leaves and self._is_quiet:
+        if self.leaves and self._is_drained:
             self.heir = ENGINE.node

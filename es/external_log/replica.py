@@ -64,7 +64,7 @@ class ExternalLogReplica(Replica):
     to the reason why the engine is not responding, or to None.
     """
 
-    _follows_by = ExternalLogBackup
+    _backup_factory = ExternalLogBackup
     following: ExternalLogBackup | None
 
     def __init__(
@@ -87,7 +87,7 @@ class ExternalLogReplica(Replica):
 
         It is at least 1, so that no server becomes primary with an empty log, whose events may have been lost.
         """
-        self._patience_us = timing.grace_us + 2 * rank * timing.beacon_us
+        self._takeover_delay_us = timing.grace_us + 2 * rank * timing.beacon_us
 
     @property
     def engine_copies(self) -> int:
@@ -97,7 +97,7 @@ class ExternalLogReplica(Replica):
     @engine_copies.setter
     def engine_copies(self, copies: int) -> None:
         self._engine_copies = copies
-        self._leads_by = partial(ExternalLogPrimary, copies)
+        self._primary_factory = partial(ExternalLogPrimary, copies)
         if isinstance(self.leading, ExternalLogPrimary):
             self.leading.engine_copies = copies
 
@@ -144,10 +144,10 @@ class ExternalLogReplica(Replica):
             case Ack():
                 self._confirmed_seq = max(self._confirmed_seq, message.durable_seq)
             case Outdated(_, epoch) if self.leading is not None and epoch == node.epoch:
-                self._follow(now)
+                self._become_backup(now)
             case Batches() if following is not None:
                 self._on_batches(following, message, now)
-            case Beacon(register) if self._ours(register.cluster_id):
+            case Beacon(register) if self._is_own_cluster(register.cluster_id):
                 self._on_beacon(message, sender, now)
             case Leaving(_, epoch) if following is not None and (epoch, sender) == (node.epoch, following.primary):
                 following.is_left = True
@@ -165,7 +165,7 @@ class ExternalLogReplica(Replica):
             return
         self._confirmed_seq = max(self._confirmed_seq, beacon.commit_seq)
         if self.leading is not None:
-            self._follow(now)
+            self._become_backup(now)
         if register != node.register:
             self._adopt(register, now)
             self.following = ExternalLogBackup(node, now.boot_us)
@@ -173,35 +173,35 @@ class ExternalLogReplica(Replica):
             self._beacon_skew_us = beacon.ts_us - now.wall_us
             self.following.on_beacon(beacon, now.boot_us)
 
-    def _on_batches(self, following: ExternalLogBackup, answer: Batches, now: ClockReading) -> None:
+    def _on_batches(self, following: ExternalLogBackup, reply: Batches, now: ClockReading) -> None:
         node = self.node
         try:
-            following.on_batches(answer, now.boot_us)
+            following.on_batches(reply, now.boot_us)
         except RemoteProtocolError as error:
             self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
             return
-        is_vacant = following.lacks_primary(now.boot_us, self._patience_us) and not self._awaits_heir(now)
+        is_vacant = following.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
         if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
-            self._claim_next(following, now)
+            self._claim_next_epoch(following, now)
 
     # -- failover and handover
 
-    def _claim_next(self, following: ExternalLogBackup, now: ClockReading) -> None:
+    def _claim_next_epoch(self, following: ExternalLogBackup, now: ClockReading) -> None:
         """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
         if following.primary is None:
             self._cause = "start"
         else:
             self._cause = "switchover" if following.is_left else "failover"
-        self._silence_us, self._promoting_us = now.boot_us - following.heard_us, now.boot_us
+        self._silence_us, self._promotion_started_us = now.boot_us - following.heard_us, now.boot_us
         if node.chain.head.seq > node.commit_seq:
             node.truncate_after(node.commit_seq)
             node.persist(now.boot_us, truncate_after=node.commit_seq)
         in_sync = members(node.me, ENGINE)
         self._adopt(Register(node.cluster_id, node.chain.head.epoch + 1, node.me, in_sync, 0, node.life), now)
         self.following = None
-        self._move("no server leads the engine's log")
-        self._open(now)
+        self._change_role("no server leads the engine's log")
+        self._become_primary(now)
 
     def _adopt(self, register: Register, now: ClockReading) -> None:
         """Adopt a membership record (`register`).
@@ -211,9 +211,9 @@ class ExternalLogReplica(Replica):
         self.node.register = None
         self.node.adopt(register, now.boot_us)
 
-    def _follow(self, now: ClockReading) -> None:
+    def _become_backup(self, now: ClockReading) -> None:
         """Become a backup, because another server is or may be primary."""
-        self._move("another epoch began")
+        self._change_role("another epoch began")
         self.leading = None
         self.node.drop_speculation()
         self.following = ExternalLogBackup(self.node, now.boot_us)
@@ -223,15 +223,15 @@ class ExternalLogReplica(Replica):
         leading = self.leading
         if leading is not None and leading.heir is not None:
             self._step_down(leading.heir, now)
-        elif leading is not None and leading.leaves and now.boot_us >= self._stays_at_us:
+        elif leading is not None and leading.leaves and now.boot_us >= self._handover_deadline_us:
             leading.stay()
 
     # -- witness steps, which do not apply
 
-    def _beat(self, now: ClockReading) -> None:
+    def _send_heartbeat(self, now: ClockReading) -> None:
         """Disable the base class's heartbeats to the witness, since there is none."""
 
-    def _seek(self, now: ClockReading) -> None:
+    def _try_promotion(self, now: ClockReading) -> None:
         """Disable the base class's attempt to become primary.
 
         Only the external log can show that there is no primary, so takeover starts in `_on_batches`.

@@ -34,8 +34,8 @@ def broken_link(head: LogHead, batch: Batch) -> str | None:
 def extend(head: LogHead, batches: Sequence[Batch]) -> LogHead:
     """Return the head after appending `batches`. Raise `AssertionError` if a batch does not continue the chain."""
     for batch in batches:
-        broken = broken_link(head, batch)
-        assert broken is None, broken
+        link_error = broken_link(head, batch)
+        assert link_error is None, link_error
         head = head_of(batch)
     return head
 

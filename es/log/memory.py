@@ -38,20 +38,20 @@ class MemoryLog(EventLog):
         return self._durable.records.get(name)
 
     def write(self, write: LogWrite) -> LogHead:
-        kept = self._batches
+        retained_batches = self._batches
         head = self._durable.head
         if write.truncate_after is not None and write.truncate_after < head.seq:
-            kept = kept[: bisect_right(kept, write.truncate_after, key=_first_seq)]
-            head = head_of(kept[-1]) if kept else EMPTY
+            retained_batches = retained_batches[: bisect_right(retained_batches, write.truncate_after, key=_first_seq)]
+            head = head_of(retained_batches[-1]) if retained_batches else EMPTY
             assert head.seq == write.truncate_after, f"seq {write.truncate_after} is inside a batch"
-        durable = self._durable.after(write, head)
-        if kept is not self._batches:
-            self._bytes_used = sum(len(batch.data) for batch in kept)
-            self._batches = kept
-        kept.extend(write.batches)
+        new_state = self._durable.after(write, head)
+        if retained_batches is not self._batches:
+            self._bytes_used = sum(len(batch.data) for batch in retained_batches)
+            self._batches = retained_batches
+        retained_batches.extend(write.batches)
         self._bytes_used += sum(len(batch.data) for batch in write.batches)
-        self._durable = durable
-        return durable.head
+        self._durable = new_state
+        return new_state.head
 
     def batch_at(self, seq: int) -> Batch | None:
         batches = self._batches

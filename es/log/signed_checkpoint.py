@@ -58,13 +58,19 @@ class SignedCheckpoint(NamedTuple):
 def checkpoint_at(identity: NodeIdentity, head: LogHead) -> Checkpoint:
     """Return a checkpoint for a node whose log is committed and durable up to `head`."""
     return Checkpoint(
-        identity.cluster_id, identity.node, identity.incarnation, head.epoch, head.seq, head.hash, head.ts_us
+        cluster_id=identity.cluster_id,
+        node=identity.node,
+        incarnation=identity.incarnation,
+        epoch=head.epoch,
+        seq=head.seq,
+        hash=head.hash,
+        ts_us=head.ts_us,
     )
 
 
 def sign(seed: bytes, checkpoint: Checkpoint) -> SignedCheckpoint:
     """Sign a checkpoint with an Ed25519 seed of `SIGNING_KEY_BYTES` bytes."""
-    return SignedCheckpoint(checkpoint, signature_of(_data(checkpoint), _DOMAIN, seed))
+    return SignedCheckpoint(checkpoint, signature_of(_signed_data(checkpoint), _DOMAIN, seed))
 
 
 def public_key(seed: bytes) -> bytes:
@@ -77,12 +83,12 @@ def is_signed_by(signed: SignedCheckpoint, public_keys: Iterable[bytes]) -> bool
 
     Pass only the keys of the node that the checkpoint names. This function does not check who owns a key.
     """
-    return is_signature_of(signed.signature, _data(signed.checkpoint), _DOMAIN, public_keys)
+    return is_signature_of(signed.signature, _signed_data(signed.checkpoint), _DOMAIN, public_keys)
 
 
 def encode(signed: SignedCheckpoint) -> bytes:
     """Encode a signed checkpoint for sending or storage, in at most `CHECKPOINT_BYTES_MAX` bytes."""
-    packed: bytes = msgpack.packb((_data(signed.checkpoint), signed.signature))
+    packed: bytes = msgpack.packb((_signed_data(signed.checkpoint), signed.signature))
     return packed
 
 
@@ -94,8 +100,8 @@ def decode(encoded: bytes) -> SignedCheckpoint:
     if len(encoded) > CHECKPOINT_BYTES_MAX:
         raise RemoteProtocolError(f"a checkpoint of {len(encoded)} bytes exceeds the size limit")
     try:
-        data, signature = _unpacked(encoded)
-        format_version, *fields = _unpacked(data)
+        data, signature = _unpack(encoded)
+        format_version, *fields = _unpack(data)
         signed = SignedCheckpoint(Checkpoint(*fields), signature)
         if format_version != FORMAT or not _is_well_formed(signed) or encode(signed) != encoded:
             raise ValueError("a field is out of range or not encoded canonically")
@@ -141,12 +147,12 @@ def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
     return None
 
 
-def _data(checkpoint: Checkpoint) -> bytes:
+def _signed_data(checkpoint: Checkpoint) -> bytes:
     packed: bytes = msgpack.packb((FORMAT, *checkpoint))
     return packed
 
 
-def _unpacked(data: Any) -> Any:
+def _unpack(data: Any) -> Any:
     if type(data) is not bytes:
         raise ValueError("expected bytes")
     return unpack_whole(data)

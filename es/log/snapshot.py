@@ -83,7 +83,7 @@ def state_digest(projection: Projection) -> bytes:
     return sha256(msgpack.packb(projection.to_plain())).digest()
 
 
-def _body_of(projection: Projection) -> bytes:
+def _encode_state(projection: Projection) -> bytes:
     try:
         body: bytes = msgpack.packb(projection.to_plain())
     except Exception as error:  # noqa: BLE001 - application code can raise anything
@@ -96,17 +96,17 @@ def restore_copy(projection: Projection, fresh: Projection) -> None:
 
     Raise SnapshotUnusable if that fails or results in a different state.
     """
-    _restore_and_compare(fresh, Snapshot(projection.seq, b"", _body_of(projection)))
+    _restore_and_compare(fresh, Snapshot(projection.seq, b"", _encode_state(projection)))
 
 
-def _restore_and_compare(fresh: Projection, snapshot: Snapshot) -> None:
+def _restore_and_compare(empty_projection: Projection, snapshot: Snapshot) -> None:
     try:
-        restore(fresh, snapshot)
+        restore(empty_projection, snapshot)
     except RestoreFailed as error:
         raise SnapshotUnusable(str(error)) from None
-    if _body_of(fresh) != snapshot.body:
+    if _encode_state(empty_projection) != snapshot.body:
         raise SnapshotUnusable(
-            f"restoring the state at event {snapshot.seq} ({fresh.layout}) gives a different state; "
+            f"restoring the state at event {snapshot.seq} ({empty_projection.layout}) gives a different state; "
             "check that `restore` reads everything that `to_plain` returns, and that `to_plain` sorts sets"
         )
 
@@ -120,7 +120,7 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
     """
     stamp = log.stamp_at(projection.seq)
     assert stamp is not None and stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
-    body = _body_of(projection)
+    body = _encode_state(projection)
     digest = sha256(body).digest()
     header = msgpack.packb((FORMAT, projection.layout, stamp.last_seq, stamp.hash, digest))
     if fresh is not None:
@@ -141,19 +141,19 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
     """
     try:
         header, signature, body = unpack_whole(encoded)
-        form, its_layout, seq, hash_, digest = unpack_whole(header)
-        is_whole = sha256(body).digest() == digest
+        format_version, stored_layout, seq, hash_, digest = unpack_whole(header)
+        is_intact = sha256(body).digest() == digest
     except (ValueError, TypeError):
-        is_whole = False
-    if not is_whole:
+        is_intact = False
+    if not is_intact:
         raise SnapshotUnusable("the snapshot is damaged")
     if public_keys:
         from es.log.signature import is_signature_of
 
         if not is_signature_of(signature, header, _DOMAIN, public_keys):
             raise SnapshotUnusable("the snapshot is not signed by any of this server's allowed keys")
-    if (form, its_layout) != (FORMAT, layout):
-        raise SnapshotUnusable(f"the snapshot has format {its_layout!r}, but this version uses {layout!r}")
+    if (format_version, stored_layout) != (FORMAT, layout):
+        raise SnapshotUnusable(f"the snapshot has format {stored_layout!r}, but this version uses {layout!r}")
     return Snapshot(seq, hash_, body)
 
 
@@ -163,7 +163,7 @@ def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bo
     Raises LogDamaged or UnknownEvent.
     """
     catch_up(projection, log, snapshot.seq)
-    return _body_of(projection) == snapshot.body
+    return _encode_state(projection) == snapshot.body
 
 
 def restore(projection: Projection, snapshot: Snapshot) -> None:

@@ -85,13 +85,29 @@ def verify(
     path = Path(path)
     with nullcontext(False) if is_beside else _lock_out_writers(path) as is_exclusive:
         if is_exclusive and from_seq == 1 and (problems := structural_damage(path)):
-            return VerificationReport(0, 0, 0, EMPTY, 0, True, LogDamage(None, str(damage_in(path, problems[0]))))
+            return VerificationReport(
+                batches=0,
+                events=0,
+                batch_bytes=0,
+                head=EMPTY,
+                commit_seq=0,
+                structure_checked=True,
+                damage=LogDamage(None, str(damage_in(path, problems[0]))),
+            )
         try:
             log = LmdbLog.open(path, readonly=True)
         except LogDamaged as error:
-            return VerificationReport(0, 0, 0, EMPTY, 0, is_exclusive, LogDamage(None, str(error)))
+            return VerificationReport(
+                batches=0,
+                events=0,
+                batch_bytes=0,
+                head=EMPTY,
+                commit_seq=0,
+                structure_checked=is_exclusive,
+                damage=LogDamage(None, str(error)),
+            )
         try:
-            return _walk(log, path, from_seq, is_exclusive, on_progress)
+            return _verify_batches(log, path, from_seq, is_exclusive, on_progress)
         finally:
             log.close()
 
@@ -113,32 +129,34 @@ def verify_in_child(
     or produces no output for `time_limit_ms`.
     """
     command = [sys.executable, "-m", "es.log.verify", str(path), str(from_seq), *([BESIDE] if is_beside else [])]
-    child = _run(command, time_limit_ms, on_progress)
+    child = _run_verifier(command, time_limit_ms, on_progress)
     if child is None:
         raise LogError(
             f"could not verify the log in {path}: the verifier process produced no output within {time_limit_ms} ms"
         )
     messages = [json.loads(line) for line in child.stdout.split("\n")[:-1]]  # ignore an incomplete last line
-    last = messages[-1] if messages else {}
-    if "report" in last:
-        report = _report_from(last["report"])
+    last_message = messages[-1] if messages else {}
+    if "report" in last_message:
+        report = _report_from(last_message["report"])
         if report.damage is not None:
-            raise _damaged(report.damage)
+            raise _damage_error(report.damage)
         return report
-    if "missing" in last:
-        raise LogMissing(last["missing"])
-    if "forbidden" in last:
-        raise PermissionError(*last["forbidden"])
-    if "error" in last:
-        raise LogError(last["error"])
+    if "missing" in last_message:
+        raise LogMissing(last_message["missing"])
+    if "forbidden" in last_message:
+        raise PermissionError(*last_message["forbidden"])
+    if "error" in last_message:
+        raise LogError(last_message["error"])
     if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):
-        what = f"the process that read it died of {Signals(-child.returncode).name}"
-        raise _damaged(LogDamage(last["sound_seq"] + 1 if last else None, str(damage_in(path, what))))
+        description = f"the process that read it died of {Signals(-child.returncode).name}"
+        raise _damage_error(
+            LogDamage(last_message["sound_seq"] + 1 if last_message else None, str(damage_in(path, description)))
+        )
     reason = (child.stderr.strip().splitlines() or ["no error output"])[-1]
     raise LogError(f"the log in {path} could not be verified: exit status {child.returncode}, {reason}")
 
 
-def _run(
+def _run_verifier(
     command: Sequence[str], silence_max_ms: int, on_progress: Callable[[int], None]
 ) -> subprocess.CompletedProcess[str] | None:
     """Run the verifier process to completion. Kill it and return None if it prints nothing for `silence_max_ms`."""
@@ -164,7 +182,7 @@ def _run(
     return None
 
 
-def _damaged(damage: LogDamage) -> LogDamaged:
+def _damage_error(damage: LogDamage) -> LogDamaged:
     if damage.seq is None:
         return LogDamaged(damage.what)
     return LogDamaged(f"{damage.what} (intact up to seq {damage.seq - 1})")
@@ -189,35 +207,43 @@ def _lock_out_writers(path: Path) -> Iterator[bool]:
             lock.release()
 
 
-def _walk(
+def _verify_batches(
     log: LmdbLog, path: Path, from_seq: int, is_exclusive: bool, on_progress: Callable[[int], None]
 ) -> VerificationReport:
     commit_seq = log.commit_seq()
     # A log in use may be truncated during verification, but never below the commit point (I4).
     end_seq = log.head().seq if is_exclusive else commit_seq
     start_seq = max(1, min(from_seq - 1, end_seq))
-    batches, events, batch_bytes, head, sound_seq = 0, 0, 0, EMPTY, start_seq - 1
+    batches, events, batch_bytes, head, verified_seq = 0, 0, 0, EMPTY, start_seq - 1
     damage = None
-    on_progress(sound_seq)
+    on_progress(verified_seq)
     try:
         for batch in log.batches(start_seq):
             if problem := _batch_problem(batch, first=batches == 0):
                 raise damage_in(path, problem)
             batches, events, batch_bytes = batches + 1, events + len(batch.entries), batch_bytes + len(batch.data)
-            head, sound_seq = head_of(batch), batch.last_seq
+            head, verified_seq = head_of(batch), batch.last_seq
             if batches % PROGRESS_BATCHES == 0:
-                on_progress(sound_seq)
-        if sound_seq < end_seq:
-            raise damage_in(path, f"the chain ends at seq {sound_seq}, before seq {end_seq}")
+                on_progress(verified_seq)
+        if verified_seq < end_seq:
+            raise damage_in(path, f"the chain ends at seq {verified_seq}, before seq {end_seq}")
     except LogDamaged as error:
-        damage = LogDamage(sound_seq + 1, str(error))
-    return VerificationReport(batches, events, batch_bytes, head, commit_seq, is_exclusive, damage)
+        damage = LogDamage(verified_seq + 1, str(error))
+    return VerificationReport(
+        batches=batches,
+        events=events,
+        batch_bytes=batch_bytes,
+        head=head,
+        commit_seq=commit_seq,
+        structure_checked=is_exclusive,
+        damage=damage,
+    )
 
 
 def _batch_problem(batch: Batch, *, first: bool) -> str | None:
     """Return a problem that the hash and link checks miss: a bad first batch or a non-canonical encoding."""
-    if first and batch.first_seq == 1 and (broken := broken_link(EMPTY, batch)):
-        return broken
+    if first and batch.first_seq == 1 and (link_error := broken_link(EMPTY, batch)):
+        return link_error
     if not is_canonical(batch):
         return f"the batch at seq {batch.first_seq} is not encoded canonically"
     return None
@@ -231,7 +257,7 @@ def _report_from(plain: dict[str, Any]) -> VerificationReport:
     )
 
 
-def _say(**fields: object) -> None:
+def _print_json(**fields: object) -> None:
     sys.stdout.write(json.dumps(fields, default=bytes.hex) + "\n")
     sys.stdout.flush()
 
@@ -243,21 +269,21 @@ def main() -> None:
     """
     path, from_seq, is_beside = Path(sys.argv[1]), int(sys.argv[2]), BESIDE in sys.argv[3:]
 
-    def on_progress(sound_seq: int) -> None:
+    def on_progress(verified_seq: int) -> None:
         if is_beside:  # lower the priority only now: opening the log takes a lock that a server may be waiting for
             use_idle_priority()
-        _say(sound_seq=sound_seq)
+        _print_json(sound_seq=verified_seq)
 
     if is_beside:
         throttle_while_written(path / DATA_FILE)
     try:
-        _say(report=asdict(verify(path, from_seq, on_progress, is_beside=is_beside)))
+        _print_json(report=asdict(verify(path, from_seq, on_progress, is_beside=is_beside)))
     except LogMissing as error:
-        _say(missing=str(error))
+        _print_json(missing=str(error))
     except LogError as error:
-        _say(error=str(error))
+        _print_json(error=str(error))
     except PermissionError as error:
-        _say(forbidden=(error.errno, error.strerror, str(error.filename)))
+        _print_json(forbidden=(error.errno, error.strerror, str(error.filename)))
 
 
 if __name__ == "__main__":

@@ -43,9 +43,9 @@ class BackupRole:
         self._beacon_sent_us = 0
         self._stash: dict[int, Batch] = {}
         self._fetch_us: int | None = None
-        self._asked = EMPTY
+        self._fetch_position = EMPTY
         self._gap_us: int | None = None
-        self._awaits_room = False
+        self._awaits_buffer_space = False
         """Whether a fetch is postponed until the batches already received are durable."""
 
         if self.primary is not None:
@@ -62,16 +62,16 @@ class BackupRole:
     def on_frame(self, frame: Frame, now_us: int) -> None:
         """Handle a batch streamed by the primary: append it if it is next, buffer it if early, or ignore it (R2)."""
         node = self.node
-        batch = self._decoded(frame.batch)
+        batch = self._decode(frame.batch)
         head = node.chain.head
         if batch.first_seq > head.seq + 1:
             self._stash_batch(batch, now_us)
         elif batch.first_seq == head.seq + 1 and batch.prev_hash == head.hash:
-            if not self._has_room:
+            if not self._has_buffer_space:
                 node.ignore("tail full")
                 return
             _check_chain(head, [batch])
-            self._extend([batch], now_us)
+            self._append_batches([batch], now_us)
         elif node.chain.hash_at(batch.last_seq) == batch.hash:
             node.ignore("frame known")
         else:
@@ -80,7 +80,7 @@ class BackupRole:
         self._primary_commit = max(self._primary_commit, frame.commit_seq)
         self._commit(now_us)
 
-    def _decoded(self, data: bytes) -> Batch:
+    def _decode(self, data: bytes) -> Batch:
         """Decode a batch from the primary, rejecting one with a future epoch or an out-of-range timestamp.
 
         Each batch must have an epoch and a timestamp at least as high as the previous batch. If an excessive value were
@@ -99,7 +99,7 @@ class BackupRole:
             self.node.ignore("stash full")
         self._gap_us = now_us if self._gap_us is None else self._gap_us
 
-    def _extend(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
+    def _append_batches(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
         """Append `batches` and any buffered batches that follow them, and request the write.
 
         The caller has checked that `batches` continue the local log. A batch's hash depends on all earlier batches, so
@@ -108,11 +108,11 @@ class BackupRole:
         node = self.node
         for batch in batches:
             node.chain.append(batch)
-        while (stashed := self._stash.pop(node.chain.head.seq + 1, None)) is not None:
-            if broken_link(node.chain.head, stashed) is not None:
+        while (buffered_batch := self._stash.pop(node.chain.head.seq + 1, None)) is not None:
+            if broken_link(node.chain.head, buffered_batch) is not None:
                 break
-            node.chain.append(stashed)
-            batches.append(stashed)
+            node.chain.append(buffered_batch)
+            batches.append(buffered_batch)
         if self._stash:
             self._stash = {seq: batch for seq, batch in self._stash.items() if seq > node.chain.head.seq}
         self.matched = node.chain.head
@@ -146,7 +146,7 @@ class BackupRole:
         if node.stalled(now_us):
             node.ignore("beacon while stalled")
             return
-        seq, hash_ = self._acknowledgeable()
+        seq, hash_ = self._acknowledgeable_position()
         register = beacon.register
         ack = BeaconAck(node.cluster_id, register.epoch, node.me, beacon.sent_us, seq, hash_, node.fold.seq)
         node.tell(register.primary.node, ack)
@@ -162,13 +162,13 @@ class BackupRole:
             self.node.pass_log_time(beacon.ts_us)
 
     @property
-    def _has_room(self) -> bool:
+    def _has_buffer_space(self) -> bool:
         """Whether more batches may be accepted. This bounds memory use when the disk is slow or stalled."""
         return len(self.node.chain.recent) < FOLLOWED_BATCHES_MAX
 
     # -- acknowledging and committing
 
-    def _acknowledgeable(self) -> tuple[int, bytes]:
+    def _acknowledgeable_position(self) -> tuple[int, bytes]:
         """Return the sequence number and hash up to which the log is both durable and equal to the primary's."""
         if self.matched is None:
             return 0, self.node.chain.hash_at(0) or b""
@@ -179,15 +179,15 @@ class BackupRole:
         """Acknowledge a completed write, and resume fetching if it was postponed."""
         self._acknowledge()
         self._commit(now_us)
-        if self._awaits_room and self._has_room:
-            self._awaits_room = False
+        if self._awaits_buffer_space and self._has_buffer_space:
+            self._awaits_buffer_space = False
             self._fetch(self.node.chain.head, now_us)
 
     def _acknowledge(self) -> None:
         """Acknowledge the fsynced, matching part of the log, unless a later epoch has been promised (R2)."""
         node = self.node
         if self.primary is not None and self.matched is not None and node.promised == node.epoch:
-            node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable()))
+            node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable_position()))
 
     def _commit(self, now_us: int) -> None:
         """Advance to the primary's commit point and apply the committed batches.
@@ -196,9 +196,9 @@ class BackupRole:
         """
         node = self.node
         if self.matched is not None:
-            point = min(self._primary_commit, self.matched.seq)
-            if point > node.commit_seq:
-                node.commit_to(point)
+            commit_seq = min(self._primary_commit, self.matched.seq)
+            if commit_seq > node.commit_seq:
+                node.commit_to(commit_seq)
         node.fold_up_to(node.commit_seq)
         node.feed()
         node.chain.release(node.commit_seq)
@@ -210,7 +210,7 @@ class BackupRole:
         if self.primary is None:
             return
         node = self.node
-        self._fetch_us, self._asked = now_us, after
+        self._fetch_us, self._fetch_position = now_us, after
         node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after.seq, after.hash))
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
@@ -219,20 +219,20 @@ class BackupRole:
         Batches that are already stored are skipped. The removal and the append are a single atomic write.
         """
         node = self.node
-        if answer.hash == self._asked.hash:
+        if answer.hash == self._fetch_position.hash:
             self._fetch_us = None
         if node.chain.hash_at(answer.after_seq) != answer.hash:
             node.ignore("fetched batches do not fit")
             return
-        batches = [self._decoded(data) for data in answer.batches]
-        at = (answer.after_seq, answer.hash)
+        batches = [self._decode(data) for data in answer.batches]
+        position = (answer.after_seq, answer.hash)
         for batch in batches:
-            if (batch.first_seq - 1, batch.prev_hash) != at:
+            if (batch.first_seq - 1, batch.prev_hash) != position:
                 raise RemoteProtocolError("the fetched batches do not form a chain")
-            at = (batch.last_seq, batch.hash)
-        fresh = [batch for batch in batches if node.chain.hash_at(batch.last_seq) != batch.hash]
-        if fresh:
-            self._splice(fresh, now_us)
+            position = (batch.last_seq, batch.hash)
+        new_batches = [batch for batch in batches if node.chain.hash_at(batch.last_seq) != batch.hash]
+        if new_batches:
+            self._append_or_replace(new_batches, now_us)
         else:
             end = node.chain.end_at_or_below(batches[-1].last_seq if batches else answer.after_seq)
             if self.matched is None or end.seq > self.matched.seq:
@@ -241,24 +241,26 @@ class BackupRole:
         self._commit(now_us)
         if self.matched is not None and self.matched.seq < answer.head_seq:
             self._gap_us = now_us
-            if fresh and self._has_room:
+            if new_batches and self._has_buffer_space:
                 self._fetch(node.chain.head, now_us)
             else:
-                self._awaits_room = bool(fresh)
+                self._awaits_buffer_space = bool(new_batches)
 
-    def _splice(self, fresh: list[Batch], now_us: int) -> None:
+    def _append_or_replace(self, new_batches: list[Batch], now_us: int) -> None:
         node = self.node
-        cut = fresh[0].first_seq - 1
-        assert node.chain.hash_at(cut) == fresh[0].prev_hash, "the first new batch must link to the local chain"
-        _check_chain(node.chain.end_at_or_below(cut), fresh)
-        if cut == node.chain.head.seq:
-            self._extend(fresh, now_us)
+        fork_seq = new_batches[0].first_seq - 1
+        assert node.chain.hash_at(fork_seq) == new_batches[0].prev_hash, (
+            "the first new batch must link to the local chain"
+        )
+        _check_chain(node.chain.end_at_or_below(fork_seq), new_batches)
+        if fork_seq == node.chain.head.seq:
+            self._append_batches(new_batches, now_us)
             return
-        if cut < node.commit_seq:
-            self._diverged_below_commit(cut)
+        if fork_seq < node.commit_seq:
+            self._halt_on_divergence(fork_seq)
             return
-        node.truncate_after(cut)
-        self._extend(fresh, now_us, truncate_after=cut)
+        node.truncate_after(fork_seq)
+        self._append_batches(new_batches, now_us, truncate_after=fork_seq)
 
     def on_mismatch(self, answer: Mismatch, now_us: int) -> None:
         """Handle the primary's reply that the two logs differ, by fetching again from an earlier batch (R8).
@@ -266,8 +268,8 @@ class BackupRole:
         This repeats until the last batch that both logs share is found. Halt if the logs differ in committed events.
         """
         node = self.node
-        asked = self._asked
-        if answer.asked_hash != asked.hash or node.chain.hash_at(asked.seq) != asked.hash:
+        fetch_position = self._fetch_position
+        if answer.asked_hash != fetch_position.hash or node.chain.hash_at(fetch_position.seq) != fetch_position.hash:
             node.ignore("mismatch of a chain that is no longer ours")
             return
         end = node.chain.end_at_or_below(answer.seq)
@@ -276,18 +278,18 @@ class BackupRole:
             assert batch is not None, "the chain must have no gaps"
             end = node.chain.end_at_or_below(batch.first_seq - 1)
         if end.seq < node.commit_seq:
-            self._diverged_below_commit(end.seq)
+            self._halt_on_divergence(end.seq)
             return
         self._fetch(end, now_us)
 
-    def _diverged_below_commit(self, seq: int) -> None:
+    def _halt_on_divergence(self, seq: int) -> None:
         node = self.node
-        sentence = (
+        message = (
             f"the primary's history differs from this node's below its commit point "
             f"(equal up to {seq} at most, committed up to {node.commit_seq}): "
             "keep every data directory as it is, and compare the logs"
         )
-        node.out.append(Halt("HISTORY_DIVERGED", sentence))
+        node.out.append(Halt("HISTORY_DIVERGED", message))
 
     # -- time
 
@@ -296,12 +298,12 @@ class BackupRole:
         node = self.node
         beacon_us = node.timing.beacon_us
         if self.primary is not None and node.promised == node.epoch:
-            unanswered = self._fetch_us is not None and now_us - self._fetch_us > 4 * beacon_us
-            gap = self._fetch_us is None and self._gap_us is not None and now_us - self._gap_us > beacon_us
+            has_fetch_timed_out = self._fetch_us is not None and now_us - self._fetch_us > 4 * beacon_us
+            has_lasting_gap = self._fetch_us is None and self._gap_us is not None and now_us - self._gap_us > beacon_us
             if self.matched is None:  # fetch even if full: nothing commits or frees memory until the logs are compared
-                is_due = unanswered or self._fetch_us is None
+                is_due = has_fetch_timed_out or self._fetch_us is None
             else:
-                is_due = (unanswered or gap) and self._has_room
+                is_due = (has_fetch_timed_out or has_lasting_gap) and self._has_buffer_space
             if is_due:
                 self._fetch(node.chain.head, now_us)
         if node.lagging:
@@ -321,6 +323,6 @@ class BackupRole:
 def _check_chain(head: LogHead, batches: list[Batch]) -> None:
     """Raise RemoteProtocolError unless `batches` form a valid chain after `head`."""
     for batch in batches:
-        if (broken := broken_link(head, batch)) is not None:
-            raise RemoteProtocolError(broken)
+        if (link_error := broken_link(head, batch)) is not None:
+            raise RemoteProtocolError(link_error)
         head = head_of(batch)

@@ -42,16 +42,16 @@ class BatchChain:
         assert hash_ is not None, "a chain can only be truncated between batches"
         while self.recent and self.recent[-1].last_seq > seq:
             del self._ends[self.recent.pop().last_seq]
-        before = self._batch_ending_at(seq)
-        self.head = head_of(before) if before is not None else EMPTY
+        last_batch = self._batch_ending_at(seq)
+        self.head = head_of(last_batch) if last_batch is not None else EMPTY
         if self.durable.seq > seq:
             self.durable = self.head
 
     def release(self, committed_seq: int) -> None:
         """Evict batches that are both durable and committed from memory."""
-        floor = min(self.durable.seq, committed_seq)
+        evictable_seq = min(self.durable.seq, committed_seq)
         recent = self.recent
-        while recent and recent[0].last_seq <= floor:
+        while recent and recent[0].last_seq <= evictable_seq:
             del self._ends[recent.popleft().last_seq]
 
     def hash_at(self, seq: int) -> bytes | None:
@@ -88,9 +88,9 @@ class BatchChain:
     def after(self, seq: int) -> Iterator[Batch]:
         """Yield the batches after event `seq` in order, first from the log and then from memory."""
         if not self.recent or seq + 1 < self.recent[0].first_seq:
-            until = self.recent[0].first_seq if self.recent else self.head.seq + 1
+            first_in_memory_seq = self.recent[0].first_seq if self.recent else self.head.seq + 1
             for batch in self.log.batches(seq + 1):
-                if batch.first_seq >= until:
+                if batch.first_seq >= first_in_memory_seq:
                     break
                 yield batch
         yield from [batch for batch in self.recent if batch.first_seq > seq]
@@ -100,14 +100,14 @@ class BatchChain:
 
         The result is limited by FETCH_BATCHES_MAX and FETCH_BYTES_MAX, but includes at least one batch if any exists.
         """
-        found: list[bytes] = []
+        encoded_batches: list[bytes] = []
         size = 0
         for batch in self.after(seq):
             size += len(batch.data)
-            if found and (size > FETCH_BYTES_MAX or len(found) == FETCH_BATCHES_MAX):
+            if encoded_batches and (size > FETCH_BYTES_MAX or len(encoded_batches) == FETCH_BATCHES_MAX):
                 break
-            found.append(batch.data)
-        return tuple(found)
+            encoded_batches.append(batch.data)
+        return tuple(encoded_batches)
 
     def _batch_ending_at(self, seq: int) -> Batch | None:
         if self._in_memory(seq):

@@ -24,6 +24,6 @@ def copies(me: Member, seq: int, required: Collection[Member], acked: Mapping[Me
     been replaced since they acknowledged the event. If `required` lists a node with both its old and its new disk, the
     node counts only after both have acknowledged.
     """
-    others = {member: acked.get(member, 0) >= seq for member in required if member != me}
-    lacking = {member.node for member, holds in others.items() if not holds}
-    return 1 + len({member.node for member in others} - lacking)
+    has_event_by_member = {member: acked.get(member, 0) >= seq for member in required if member != me}
+    nodes_without_event = {member.node for member, has_event in has_event_by_member.items() if not has_event}
+    return 1 + len({member.node for member in has_event_by_member} - nodes_without_event)

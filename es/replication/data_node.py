@@ -67,11 +67,11 @@ class DataNode:
         self.fold = self.initial_state()
         self.commit_seq = log.commit_seq()
         self.fed_seq = self.commit_seq  # read models are fed only batches that commit after startup
-        stored = log.record(REGISTER)
-        self.register: Register | None = unpack_register(stored) if stored is not None else None
-        promised = log.record(PROMISED)
-        known = max(self.chain.head.epoch, self.register.epoch if self.register else 0)
-        self.promised = max(known, int.from_bytes(promised, "big") if promised is not None else 0)
+        stored_register = log.record(REGISTER)
+        self.register: Register | None = unpack_register(stored_register) if stored_register is not None else None
+        stored_promise = log.record(PROMISED)
+        known_epoch = max(self.chain.head.epoch, self.register.epoch if self.register else 0)
+        self.promised = max(known_epoch, int.from_bytes(stored_promise, "big") if stored_promise is not None else 0)
         self.last_ts_us = self.chain.head.ts_us
         self.witness_said_us: int | None = None
         self.out: list[Effect] = []
@@ -95,8 +95,18 @@ class DataNode:
     def swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
         """Ask the witness to replace its membership record (`Register`), using compare-and-swap."""
         assert self.witness_said_us is not None, "a swap requires an earlier reply from the witness"
-        said_us = self.witness_said_us
-        self.tell_witness(CompareAndSwap(self.cluster_id, self.epoch, self.me, primary, in_sync, self.life, said_us))
+        witness_time_us = self.witness_said_us
+        self.tell_witness(
+            CompareAndSwap(
+                cluster_id=self.cluster_id,
+                epoch=self.epoch,
+                member=self.me,
+                primary=primary,
+                in_sync=in_sync,
+                author=self.life,
+                said_us=witness_time_us,
+            )
+        )
 
     def tell(self, node: str, message: Message) -> None:
         """Send a message to another server, unless this one has announced its shutdown."""
@@ -145,9 +155,9 @@ class DataNode:
         `seq` are marked as durable.
         """
         self.chain.truncate_after(seq)
-        cut = self.chain.head
-        self.last_ts_us = cut.ts_us
-        self._persisting = deque((serial, at_us, min(head, cut)) for serial, at_us, head in self._persisting)
+        new_head = self.chain.head
+        self.last_ts_us = new_head.ts_us
+        self._persisting = deque((serial, at_us, min(head, new_head)) for serial, at_us, head in self._persisting)
 
     @property
     def writing(self) -> bool:
@@ -201,13 +211,16 @@ class DataNode:
         proposal shows which servers it may have accepted as in sync (R10).
         """
         assert self.register is not None
-        proposed = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
-        return self.persist(now_us, records=((PROPOSED, proposed.pack()),))
+        proposal = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
+        return self.persist(now_us, records=((PROPOSED, proposal.pack()),))
 
     def _is_continued_by(self, register: Register) -> bool:
         """Return whether the membership record `register` is for the next epoch, with the same primary process."""
-        known = self.register
-        return known is not None and (register.epoch, register.author) == (known.epoch + 1, known.author)
+        current_register = self.register
+        return current_register is not None and (register.epoch, register.author) == (
+            current_register.epoch + 1,
+            current_register.author,
+        )
 
     def promise(self, epoch: int, now_us: int) -> int:
         """Persist a promise never to follow an epoch below `epoch`, and return the write's serial number (R5)."""

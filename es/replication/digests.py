@@ -47,7 +47,7 @@ class DigestComparer:
     """
 
     def __init__(self, own: str, servers: Iterable[str]) -> None:
-        self._own = own
+        self._own_name = own
         self._digests: dict[str, dict[tuple[int, bytes, str], StateDigest]] = {name: {} for name in servers}
         self.latest: dict[str, DigestComparison] = {}
         """The latest comparison with each peer."""
@@ -56,20 +56,20 @@ class DigestComparer:
 
     def add(self, digest: StateDigest) -> None:
         """Record a server's state digest and compare it with those taken at the same point. Ignore a duplicate."""
-        kept = self._digests[digest.node]
-        kept[digest.point] = digest
-        if len(kept) > DIGESTS_KEPT:
-            del kept[next(iter(kept))]
+        node_digests = self._digests[digest.node]
+        node_digests[digest.point] = digest
+        if len(node_digests) > DIGESTS_KEPT:
+            del node_digests[next(iter(node_digests))]
         for peer in self._digests:
-            if peer != self._own:
+            if peer != self._own_name:
                 self._compare_with(peer)
 
     def _compare_with(self, peer: str) -> None:
-        own, theirs = self._digests[self._own], self._digests[peer]
-        point = next((point for point in reversed(own) if point in theirs), None)
+        own_digests, peer_digests = self._digests[self._own_name], self._digests[peer]
+        point = next((point for point in reversed(own_digests) if point in peer_digests), None)
         if point is None:
             return
-        comparison = DigestComparison(own[point], theirs[point])
+        comparison = DigestComparison(own_digests[point], peer_digests[point])
         if comparison != self.latest.get(peer):
             self.latest[peer] = comparison
             self.comparisons += 1
@@ -88,9 +88,13 @@ class DigestComparer:
         differing = self.differing()
         if not differing:
             return []
-        for point in reversed(self._digests[self._own]):
-            votes = {name: kept[point].digest for name, kept in self._digests.items() if point in kept}
+        for point in reversed(self._digests[self._own_name]):
+            votes = {
+                name: node_digests[point].digest
+                for name, node_digests in self._digests.items()
+                if point in node_digests
+            }
             [(majority, count)] = Counter(votes.values()).most_common(1)
             if len(votes) > count > len(self._digests) / 2:
-                return [name for name in sorted((self._own, *differing)) if votes.get(name, majority) != majority]
+                return [name for name in sorted((self._own_name, *differing)) if votes.get(name, majority) != majority]
         return []

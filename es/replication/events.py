@@ -55,8 +55,7 @@ class ReadConfirmed(NamedTuple):
 KernelEvent: TypeAlias = EpochStarted | OutageExtended | InSyncChanged | ClockAnomaly | ReadConfirmed
 
 TYPES: dict[tuple[str, int], type[Any]] = {
-    (event.__name__, 1): event
-    for event in (EpochStarted, OutageExtended, InSyncChanged, ClockAnomaly, ReadConfirmed)
+    (event.__name__, 1): event for event in (EpochStarted, OutageExtended, InSyncChanged, ClockAnomaly, ReadConfirmed)
 }
 
 
@@ -67,7 +66,7 @@ def record(event: KernelEvent) -> Event:
 
 def read(entry: LogEntry) -> KernelEvent:
     """Decode the kernel event in a log entry. Raise UnknownEvent for an unknown type or version."""
-    known = TYPES.get((entry.type, entry.version))
-    if known is None:
+    event_class = TYPES.get((entry.type, entry.version))
+    if event_class is None:
         raise UnknownEvent(f"{entry.application}/{entry.type} version {entry.version}")
-    return known(*entry.body)  # type: ignore[no-any-return]
+    return event_class(*entry.body)  # type: ignore[no-any-return]

@@ -78,5 +78,7 @@ class Fold:
 
     def next_deadline(self) -> int | None:
         """Return the earliest deadline of any application in log time, or None."""
-        deadlines = [at for machine in self.machines.values() if (at := machine.next_deadline()) is not None]
+        deadlines = [
+            deadline for machine in self.machines.values() if (deadline := machine.next_deadline()) is not None
+        ]
         return min(deadlines, default=None)

@@ -26,9 +26,9 @@ class BrokenRule(NamedTuple):
 
 def check_history(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every violation in a committed log, in order. `batches` must start at the beginning of the log."""
-    history = LogInvariantChecker()
+    checker = LogInvariantChecker()
     for batch in batches:
-        yield from history.broken_by(batch)
+        yield from checker.broken_by(batch)
 
 
 class LogInvariantChecker:
@@ -39,23 +39,23 @@ class LogInvariantChecker:
 
     def broken_by(self, batch: Batch) -> Iterator[BrokenRule]:
         """Check the next batch and yield its violations."""
-        if broken := broken_link(self._head, batch):
-            yield BrokenRule(batch.first_seq, "chain", broken)
-        begins = batch.epoch != self._head.epoch
+        if link_error := broken_link(self._head, batch):
+            yield BrokenRule(batch.first_seq, "chain", link_error)
+        is_epoch_start = batch.epoch != self._head.epoch
         for entry in batch.entries:
-            yield from _check_entry(batch, entry, begins=begins and entry.offset == 0)
+            yield from _check_entry(batch, entry, is_epoch_start=is_epoch_start and entry.offset == 0)
         self._head = head_of(batch)
 
 
-def _check_entry(batch: Batch, entry: LogEntry, *, begins: bool) -> Iterator[BrokenRule]:
+def _check_entry(batch: Batch, entry: LogEntry, *, is_epoch_start: bool) -> Iterator[BrokenRule]:
     """Check that EpochStarted is the first event of an epoch, occurs only there, and names an in-sync primary."""
     seq = batch.first_seq + entry.offset
-    starts = entry.application == events.APPLICATION and entry.type == EpochStarted.__name__
-    if starts != begins:
-        problem = "does not begin with an EpochStarted event" if begins else "has a second EpochStarted event"
+    is_epoch_started_event = entry.application == events.APPLICATION and entry.type == EpochStarted.__name__
+    if is_epoch_started_event != is_epoch_start:
+        problem = "does not begin with an EpochStarted event" if is_epoch_start else "has a second EpochStarted event"
         yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} {problem}")
-    elif starts:
-        started = events.read(entry)
-        assert isinstance(started, EpochStarted)
-        if started.primary not in started.in_sync:
-            yield BrokenRule(seq, "epoch", f"the primary of epoch {batch.epoch}, {started.primary}, is not in sync")
+    elif is_epoch_started_event:
+        event = events.read(entry)
+        assert isinstance(event, EpochStarted)
+        if event.primary not in event.in_sync:
+            yield BrokenRule(seq, "epoch", f"the primary of epoch {batch.epoch}, {event.primary}, is not in sync")

@@ -363,8 +363,8 @@ def _batch_list(value: Any) -> tuple[bytes, ...]:
 
 def _register(value: Any) -> Register:
     cluster_id, epoch, primary, in_sync, generation, author = _tuple(value)
-    checked = (_name(cluster_id), _number(epoch), _member(primary), _members(in_sync), _number(generation))
-    return Register(*checked, _run_id(author))
+    fields = (_name(cluster_id), _number(epoch), _member(primary), _members(in_sync), _number(generation))
+    return Register(*fields, _run_id(author))
 
 
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {

@@ -110,12 +110,12 @@ class PrimaryRole:
         self.flights: deque[InFlightBatch] = deque()
         self.reads: deque[PendingRead] = deque()
         self.peers: dict[Member, PeerProgress] = {}
-        self._once_durable: dict[Member, int] = {}
+        self._highest_acked_seq: dict[Member, int] = {}
         self._replaced: set[Member] = set()
-        self._left: set[Member] = set()
+        self._departed: set[Member] = set()
         self.leaves = False
         self.heir: str | None = None
-        self._heir_asked_us: int | None = None
+        self._successor_search_us: int | None = None
         self.pending: Member | None = None
         self.opened = False
         self._answers: list[ClientAnswer] = []
@@ -124,12 +124,12 @@ class PrimaryRole:
         self._joined_at_seq = 0
         self._proposed_serial = 0
         self._timeouts_start_us = now.boot_us
-        self._cas_us = -(1 << 62)
+        self._swap_sent_us = -(1 << 62)
         self._next_beacon_us = now.boot_us
         self._stall_counted_us = now.boot_us
         self._ticked_us = now.boot_us
         self._pending_extension_us = 0
-        ts_us = self._ts(now)
+        ts_us = self._log_time_us(now)
         outage_us = max(ts_us - node.last_ts_us, node.timing.retry_us) if node.last_ts_us else 0
         promote_us = now.boot_us - promote_began_us
         self._start_epoch(now, cause, outage_us, silence_us // 1000, promote_us // 1000)
@@ -170,9 +170,9 @@ class PrimaryRole:
             if len(self.flights) >= TAIL_BATCHES_MAX:
                 return None
             self._seal(now)
-        return self._open(now)
+        return self._start_batch(now)
 
-    def _open(self, now: ClockReading) -> BatchBuilder:
+    def _start_batch(self, now: ClockReading) -> BatchBuilder:
         """Start a new batch, beginning with any timer events that are due, such as expired holds.
 
         Every request added to the batch is decided as of the batch's timestamp (R13).
@@ -180,8 +180,8 @@ class PrimaryRole:
         batch = self._new_batch(now)
         jump_us = self.clock.jump_us(now)
         if jump_us:
-            self._record_own(batch, ClockAnomaly(jump_us))
-        self._owe(self._stalled_for(now.boot_us), now)
+            self._record_kernel_event(batch, ClockAnomaly(jump_us))
+        self._schedule_extension(self._stall_duration_us(now.boot_us), now)
         self._extend_deadlines(batch)
         self._expire(batch, now.boot_us)
         return batch
@@ -189,7 +189,7 @@ class PrimaryRole:
     def _new_batch(self, now: ClockReading) -> BatchBuilder:
         node = self.node
         head = node.chain.head
-        batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._ts(now))
+        batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._log_time_us(now))
         node.last_ts_us = batch.ts_us
         node.pass_log_time(batch.ts_us)
         return batch
@@ -206,7 +206,7 @@ class PrimaryRole:
     def _expire(self, batch: BatchBuilder, now_us: int) -> None:
         self._applications.expire(batch, DUE_EVENTS_PER_BATCH + self._previous_batch_requests, now_us)
 
-    def _record_own(self, batch: BatchBuilder, event: KernelEvent) -> None:
+    def _record_kernel_event(self, batch: BatchBuilder, event: KernelEvent) -> None:
         self.node.fold.evolve(batch.add(events.APPLICATION, events.record(event)), batch.ts_us)
 
     # -- batches
@@ -251,15 +251,15 @@ class PrimaryRole:
             required.add(self.pending)
         return required
 
-    def _acked(self) -> dict[Member, int]:
+    def _acked_seqs(self) -> dict[Member, int]:
         """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
         return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced}
 
     def copies_of(self, seq: int) -> int:
         """Return the number of nodes known to store event `seq` durably."""
-        return copies(self.node.me, seq, self._heard_beside_required(), self._acked())
+        return copies(self.node.me, seq, self._required_with_all_disks(), self._acked_seqs())
 
-    def _heard_beside_required(self) -> set[Member]:
+    def _required_with_all_disks(self) -> set[Member]:
         """Return the members that commits wait for, plus the same nodes under any other disk id seen in this epoch.
 
         A member is a node with one particular disk, so a node whose disk was replaced can appear twice. The primary
@@ -278,24 +278,24 @@ class PrimaryRole:
         without the committed events (R10). Replies are released only here and in `_release_reads`.
         """
         node = self.node
-        acked = self._acked()
-        point = commit_point(node.me, node.chain.durable.seq, self.required, acked)
-        if point > node.commit_seq and node.register_is_durable:
-            self._owe(self._stalled_for(now.boot_us), now)
-            node.commit_to(point)
+        acked = self._acked_seqs()
+        commit_seq = commit_point(node.me, node.chain.durable.seq, self.required, acked)
+        if commit_seq > node.commit_seq and node.register_is_durable:
+            self._schedule_extension(self._stall_duration_us(now.boot_us), now)
+            node.commit_to(commit_seq)
             node.feed()
-            while self.flights and self.flights[0].batch.last_seq <= point:
-                flight = self.flights.popleft()
-                if flight.answers:
-                    self._waiting -= len(flight.answers)
-                    held_by = self.copies_of(flight.batch.last_seq)
-                    node.out.append(SendAnswers(flight.batch, held_by, flight.answers, flight.sealed_us))
-            node.chain.release(point)
-            if not self.opened and point >= self._opening_seq:
+            while self.flights and self.flights[0].batch.last_seq <= commit_seq:
+                in_flight = self.flights.popleft()
+                if in_flight.answers:
+                    self._waiting -= len(in_flight.answers)
+                    copy_count = self.copies_of(in_flight.batch.last_seq)
+                    node.out.append(SendAnswers(in_flight.batch, copy_count, in_flight.answers, in_flight.sealed_us))
+            node.chain.release(commit_seq)
+            if not self.opened and commit_seq >= self._opening_seq:
                 self.opened = True
         self._release_reads(now.boot_us)
         self.flush(now)
-        self._seek_heir(now)
+        self._seek_successor(now)
 
     def _release_reads(self, now_us: int) -> None:
         if not self.reads or self.reads[0].needs_seq > self.node.commit_seq or not self.may_read(now_us):
@@ -314,15 +314,16 @@ class PrimaryRole:
         """
         if not self.opened:
             return False
-        newest = now_us - self.node.timing.lease_us
+        lease_cutoff_us = now_us - self.node.timing.lease_us
         return all(
-            member == self.node.me or ((peer := self.peers.get(member)) is not None and peer.beacon_us > newest)
+            member == self.node.me
+            or ((peer := self.peers.get(member)) is not None and peer.beacon_us > lease_cutoff_us)
             for member in self.required
         )
 
     # -- messages from backups
 
-    def _hear(self, member: Member) -> PeerProgress | None:
+    def _progress_of(self, member: Member) -> PeerProgress | None:
         """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
 
         A member is a node with one particular disk. If an in-sync node shows up with a different disk id, its disk has
@@ -339,7 +340,9 @@ class PrimaryRole:
             self._forget_oldest_of(member.node)
             peer = self.peers[member] = PeerProgress()
             self._replaced |= {
-                old for old in node.register.in_sync if old.node == member.node and old not in (member, node.me)
+                old_member
+                for old_member in node.register.in_sync
+                if old_member.node == member.node and old_member not in (member, node.me)
             }
         if member in self._replaced:
             node.ignore("disk replaced")
@@ -352,14 +355,14 @@ class PrimaryRole:
         A node gets a new record whenever it reports a new disk id. Records that commits depend on are never dropped.
         The limit applies to each node separately, so a faulty node cannot displace the records of the others.
         """
-        extra = [member for member in self.peers if member.node == node and member not in self.required]
-        if len(extra) >= DISKS_HEARD_MAX:
-            del self.peers[extra[0]]
+        unneeded_members = [member for member in self.peers if member.node == node and member not in self.required]
+        if len(unneeded_members) >= DISKS_HEARD_MAX:
+            del self.peers[unneeded_members[0]]
 
     def on_ack(self, ack: Ack, now: ClockReading) -> None:
         """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
-        peer = self._hear(ack.member)
-        if peer is not None and self._count(ack.member, peer, ack.durable_seq, ack.hash):
+        peer = self._progress_of(ack.member)
+        if peer is not None and self._record_ack(ack.member, peer, ack.durable_seq, ack.hash):
             self._consider_pending(ack.member, now.boot_us)
             self._advance(now)
 
@@ -368,24 +371,24 @@ class PrimaryRole:
         if ack.sent_us > now.boot_us:
             self.node.ignore("acknowledged a beacon of the future")
             return
-        peer = self._hear(ack.member)
+        peer = self._progress_of(ack.member)
         if peer is None:
             return
-        self._count(ack.member, peer, ack.durable_seq, ack.hash)
+        self._record_ack(ack.member, peer, ack.durable_seq, ack.hash)
         peer.beacon_us = max(peer.beacon_us, ack.sent_us)
         peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
-        self._consider_heir(ack)
+        self._consider_successor(ack)
         self._consider_pending(ack.member, now.boot_us)
         self._advance(now)
 
-    def _count(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
+    def _record_ack(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
         if durable_seq <= peer.durable_seq:
             return False
         if self.node.chain.hash_at(durable_seq) != hash_:
             self.node.ignore("acknowledged another chain")
             return False
         peer.durable_seq = durable_seq
-        self._once_durable[member] = max(durable_seq, self._once_durable.get(member, 0))
+        self._highest_acked_seq[member] = max(durable_seq, self._highest_acked_seq.get(member, 0))
         return True
 
     def on_fetch(self, fetch: Fetch) -> None:
@@ -395,19 +398,25 @@ class PrimaryRole:
         was delayed or the backup's disk has lost data; the backup can tell which.
         """
         node = self.node
-        if self._hear(fetch.member) is None:
+        if self._progress_of(fetch.member) is None:
             return
-        once_durable = self._once_durable.get(fetch.member, 0)
-        if fetch.after_seq < once_durable:
+        acked_seq = self._highest_acked_seq.get(fetch.member, 0)
+        if fetch.after_seq < acked_seq:
             node.ignore("rolled back")
-            node.tell(fetch.member.node, RolledBack(node.cluster_id, node.epoch, fetch.member, once_durable))
+            node.tell(fetch.member.node, RolledBack(node.cluster_id, node.epoch, fetch.member, acked_seq))
         elif node.chain.hash_at(fetch.after_seq) == fetch.hash:
             batches = node.chain.slice_after(fetch.after_seq)
             head_seq = node.chain.head.seq
-            answer = Batches(
-                node.cluster_id, node.epoch, node.commit_seq, fetch.after_seq, fetch.hash, head_seq, batches
+            reply = Batches(
+                cluster_id=node.cluster_id,
+                epoch=node.epoch,
+                commit_seq=node.commit_seq,
+                after_seq=fetch.after_seq,
+                hash=fetch.hash,
+                head_seq=head_seq,
+                batches=batches,
             )
-            node.tell(fetch.member.node, answer)
+            node.tell(fetch.member.node, reply)
         else:
             end = node.chain.end_at_or_below(fetch.after_seq)
             node.tell(fetch.member.node, Mismatch(node.cluster_id, node.epoch, fetch.hash, end.seq, end.hash))
@@ -417,33 +426,33 @@ class PrimaryRole:
     def leave(self, now: ClockReading) -> None:
         """Start a handover: stop accepting requests, finish those in flight, then find a fully caught-up backup."""
         self.leaves = True
-        self._seek_heir(now)
+        self._seek_successor(now)
 
     def stay(self) -> None:
         """Cancel the handover and continue as primary."""
         self.leaves = False
-        self.heir = self._heir_asked_us = None
+        self.heir = self._successor_search_us = None
 
     @property
-    def _is_quiet(self) -> bool:
+    def _is_drained(self) -> bool:
         return not self.flights and not self.reads and self.open_batch is None
 
-    def _seek_heir(self, now: ClockReading) -> None:
+    def _seek_successor(self, now: ClockReading) -> None:
         """Once a handover has drained all requests, send a heartbeat to find a backup that has the whole log.
 
         Only replies to this or a later heartbeat can select the successor. An older reply is not enough, because the
         backup's disk may have lost data since it was sent.
         """
-        if self.leaves and self._heir_asked_us is None and self._is_quiet:
-            self._heir_asked_us = now.boot_us
+        if self.leaves and self._successor_search_us is None and self._is_drained:
+            self._successor_search_us = now.boot_us
             self._emit_beacon(now)
 
-    def _consider_heir(self, ack: BeaconAck) -> None:
+    def _consider_successor(self, ack: BeaconAck) -> None:
         head, register = self.node.chain.head, self.node.register
         assert register is not None
         is_caught_up = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
-        is_recent = self._heir_asked_us is not None and ack.sent_us >= self._heir_asked_us
-        if is_caught_up and is_recent and self._is_quiet and ack.member in register.in_sync:
+        is_recent = self._successor_search_us is not None and ack.sent_us >= self._successor_search_us
+        if is_caught_up and is_recent and self._is_drained and ack.member in register.in_sync:
             self.heir = ack.member.node
 
     def on_leaving(self, member: Member, now_us: int) -> None:
@@ -451,7 +460,7 @@ class PrimaryRole:
 
         Commits keep waiting for that backup until the witness confirms its removal.
         """
-        self._left.add(member)
+        self._departed.add(member)
         self._change_in_sync(now_us)
 
     # -- the in-sync set
@@ -467,8 +476,8 @@ class PrimaryRole:
         if self.pending is not None or not self.opened or member in node.register.in_sync:
             return
         durable_seq = self.peers[member].durable_seq
-        behind = sum(1 for flight in self.flights if flight.batch.last_seq > durable_seq)
-        if durable_seq < node.commit_seq or behind > JOIN_WINDOW_BATCHES or self._late(member, now_us):
+        batches_behind = sum(1 for in_flight in self.flights if in_flight.batch.last_seq > durable_seq)
+        if durable_seq < node.commit_seq or batches_behind > JOIN_WINDOW_BATCHES or self._is_late(member, now_us):
             return
         self.pending = member
         self._joined_at_seq = node.chain.head.seq
@@ -482,28 +491,36 @@ class PrimaryRole:
         """
         node = self.node
         assert node.register is not None
-        if now_us - self._cas_us < 2 * node.timing.beacon_us:
+        if now_us - self._swap_sent_us < 2 * node.timing.beacon_us:
             return
-        gone = self._replaced | self._left
-        late = {peer for peer in self.required if peer != node.me and (peer in gone or self._late(peer, now_us))}
-        if late:
-            target = set(node.register.in_sync) - late
-        elif self.pending is not None and self._caught_up(self.pending) and node.is_durable(self._proposed_serial):
-            target = self.required
+        departed_members = self._replaced | self._departed
+        late_members = {
+            peer
+            for peer in self.required
+            if peer != node.me and (peer in departed_members or self._is_late(peer, now_us))
+        }
+        if late_members:
+            new_in_sync = set(node.register.in_sync) - late_members
+        elif self.pending is not None and self._is_caught_up(self.pending) and node.is_durable(self._proposed_serial):
+            new_in_sync = self.required
         else:
             return
-        self._cas_us = now_us
-        node.swap(node.me, members(*target, node.me))
+        self._swap_sent_us = now_us
+        node.swap(node.me, members(*new_in_sync, node.me))
 
-    def _late(self, member: Member, now_us: int) -> bool:
+    def _is_late(self, member: Member, now_us: int) -> bool:
         peer = self.peers.get(member)
         heard_us = max(self._timeouts_start_us, peer.beacon_us if peer is not None else 0)
         durable_seq = peer.durable_seq if peer is not None else 0
-        waiting = next((flight for flight in self.flights if flight.batch.last_seq > durable_seq), None)
-        oldest_us = heard_us if waiting is None else min(heard_us, max(waiting.sealed_us, self._timeouts_start_us))
+        oldest_unacked = next((in_flight for in_flight in self.flights if in_flight.batch.last_seq > durable_seq), None)
+        oldest_us = (
+            heard_us
+            if oldest_unacked is None
+            else min(heard_us, max(oldest_unacked.sealed_us, self._timeouts_start_us))
+        )
         return now_us - oldest_us > self.node.timing.shrink_us
 
-    def _caught_up(self, member: Member) -> bool:
+    def _is_caught_up(self, member: Member) -> bool:
         peer = self.peers[member]
         return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
 
@@ -517,9 +534,9 @@ class PrimaryRole:
         cause = "grow" if set(register.in_sync) > set(node.register.in_sync) else "shrink"
         if self.open_batch is not None and not self.open_batch.entries:
             self.open_batch = None
-        sealed_first = self.open_batch is not None
+        has_open_batch = self.open_batch is not None
         node.adopt(register, now.boot_us)
-        if sealed_first:
+        if has_open_batch:
             self._seal(now)
         self._start_epoch(now, cause, 0, 0, 0)
 
@@ -527,39 +544,39 @@ class PrimaryRole:
         node = self.node
         assert node.register is not None and self.open_batch is None
         self.peers = {}
-        self._replaced, self._left = set(), set()
-        self.heir = self._heir_asked_us = None
+        self._replaced, self._departed = set(), set()
+        self.heir = self._successor_search_us = None
         self.pending = None
         self._timeouts_start_us = now.boot_us
-        self._owe(max(outage_us, self._stalled_for(now.boot_us)), now)
+        self._schedule_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
         batch = self._new_batch(now)
-        self._record_own(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
+        self._record_kernel_event(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
         self._extend_deadlines(batch)
         if cause in ("shrink", "grow"):
-            self._record_own(batch, InSyncChanged(in_sync))
+            self._record_kernel_event(batch, InSyncChanged(in_sync))
         self._opening_seq = batch.last_seq
         self._emit_beacon(now)
         self._seal(now)
 
     # -- time
 
-    def _ts(self, now: ClockReading) -> int:
+    def _log_time_us(self, now: ClockReading) -> int:
         self.clock.slow_down(now, self._has_deadlines)
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _has_deadlines(self, now_us: int) -> bool:
         return self._applications.next_deadline(now_us) is not None
 
-    def _catch_up(self, now: ClockReading) -> None:
+    def _step_clock_if_behind(self, now: ClockReading) -> None:
         """Step log time forward if it is behind the wall clock. The step is logged like an outage (R13)."""
         step_us = self.clock.due_step_us(now)
         if step_us and self._may_expire(now.boot_us) and not self._has_deadlines(now.boot_us):
             self.clock.step(step_us, now)
             self._pending_extension_us += step_us
-            self._open(now)
+            self._start_batch(now)
 
-    def _stalled_for(self, now_us: int) -> int:
+    def _stall_duration_us(self, now_us: int) -> int:
         """Return how long service has been interrupted by a slow commit or by a pause of this process, in µs.
 
         Deadlines are postponed by this amount, so time for which they were already postponed is left out. An
@@ -569,7 +586,7 @@ class PrimaryRole:
         stalled_us = now_us - max(stalled_since_us, self._stall_counted_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
-    def _owe(self, extension_us: int, now: ClockReading) -> None:
+    def _schedule_extension(self, extension_us: int, now: ClockReading) -> None:
         """Schedule an extension of all deadlines by `extension_us`, to be recorded before the next expiry (R13)."""
         if extension_us:
             self._pending_extension_us += extension_us
@@ -589,12 +606,12 @@ class PrimaryRole:
             self._timeouts_start_us = now.boot_us
             return
         head = node.chain.head
-        ts_us = self._ts(now)
+        ts_us = self._log_time_us(now)
         node.out.append(EmitBeacon(Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)))
 
-    def _expiry_due(self, now: ClockReading) -> bool:
+    def _is_expiry_due(self, now: ClockReading) -> bool:
         deadline = self._applications.next_deadline(now.boot_us)
-        return deadline is not None and deadline <= self._ts(now) and self._may_expire(now.boot_us)
+        return deadline is not None and deadline <= self._log_time_us(now) and self._may_expire(now.boot_us)
 
     def _may_expire(self, now_us: int) -> bool:
         """Return whether a batch may be opened only to log timer events, such as expired holds.
@@ -603,31 +620,31 @@ class PrimaryRole:
         timer events at the start of its next batch anyway, and a separate batch would only delay requests.
         """
         is_idle = self.opened and self.open_batch is None and not self.flights
-        return is_idle and not self.leaves and not self._stalled_for(now_us)
+        return is_idle and not self.leaves and not self._stall_duration_us(now_us)
 
     def tick(self, now: ClockReading) -> None:
         """Run timed work: expiries, heartbeats, in-sync set changes, and reads that were waiting for a lease."""
-        self._wake(now)
-        self._catch_up(now)
-        if self._expiry_due(now):
-            self._open(now)
+        self._detect_pause(now)
+        self._step_clock_if_behind(now)
+        if self._is_expiry_due(now):
+            self._start_batch(now)
         self.flush(now)
         if now.boot_us >= self._next_beacon_us:
             self._emit_beacon(now)
         self._change_in_sync(now.boot_us)
         self._release_reads(now.boot_us)
         if not self.flights and self.open_batch is None:
-            self.node.pass_log_time(self._ts(now))
+            self.node.pass_log_time(self._log_time_us(now))
             self.node.save_commit_if_idle(now.boot_us)
 
-    def _wake(self, now: ClockReading) -> None:
+    def _detect_pause(self, now: ClockReading) -> None:
         """Detect that this process was paused, for example by SIGSTOP, and adjust its timers.
 
         It could not read messages during the pause. The backups' timeouts are therefore restarted (R3), and application
         deadlines are postponed by the length of the pause (R13).
         """
         if now.boot_us - self._ticked_us > self.node.timing.stall_us:
-            self._owe(self._stalled_for(now.boot_us), now)
+            self._schedule_extension(self._stall_duration_us(now.boot_us), now)
             self._timeouts_start_us = now.boot_us
         self._ticked_us = now.boot_us
 

@@ -52,8 +52,8 @@ from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
 
 SECOND_REGISTER: Final = (
-    "the witness has another register of epoch {epoch} than this node: it was put back from an older copy and granted "
-    "that epoch twice; keep every data directory as it is, and compare the logs"
+    "the witness has another register of epoch {epoch} than this node: the witness was restored from an "
+    "older copy and granted that epoch twice; keep every data directory as it is, and compare the logs"
 )
 
 WITNESS_SILENT: Final = "the witness does not answer, and no server may lead until it is back"
@@ -78,8 +78,8 @@ class PromotionAttempt(NamedTuple):
 class Replica:
     """The protocol state machine of one data node. It never reads a clock; callers pass the time as `now`."""
 
-    _leads_by: Callable[[DataNode, ClockReading, str, int, int], PrimaryRole] = PrimaryRole
-    _follows_by: Callable[[DataNode, int], BackupRole] = BackupRole
+    _primary_factory: Callable[[DataNode, ClockReading, str, int, int], PrimaryRole] = PrimaryRole
+    _backup_factory: Callable[[DataNode, int], BackupRole] = BackupRole
 
     def __init__(
         self,
@@ -93,22 +93,22 @@ class Replica:
         self.node = DataNode(log, machines, timing, now, begin)
         self.role = Role.FOLLOWING
         self.leading: PrimaryRole | None = None
-        self.following: BackupRole | None = self._follows_by(self.node, now.boot_us)
+        self.following: BackupRole | None = self._backup_factory(self.node, now.boot_us)
         self.started_us, self.started_wall_us = now
         self.failure: Exception | None = None
         """The exception that `submit` raised, if any. The state is then unknown, so the process must stop."""
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
         self._unanswered_heartbeats = 0
-        self._hinted = False
+        self._has_queried_witness = False
         self._prevote_sent_us = -(1 << 62)
         self._claim_sent_us = -(1 << 62)
         self._promise_serial = 0
         self._cause = "start"
         self._silence_us = 0
-        self._promoting_us = now.boot_us
-        self._ends = False
-        self._leaves_until_us: int | None = None
-        self._stays_at_us = 0
+        self._promotion_started_us = now.boot_us
+        self._is_exiting = False
+        self._leave_deadline_us: int | None = None
+        self._handover_deadline_us = 0
         self._left_epoch: int | None = None
         self._beacon_skew_us: int | None = None
 
@@ -122,7 +122,7 @@ class Replica:
     @property
     def promotion(self) -> PromotionAttempt:
         """The latest attempt to become primary, or the process start if there has been none."""
-        return PromotionAttempt(self._cause, self._silence_us, self._promoting_us)
+        return PromotionAttempt(self._cause, self._silence_us, self._promotion_started_us)
 
     @property
     def lag_events(self) -> int:
@@ -174,7 +174,7 @@ class Replica:
         """
         node, following = self.node, self.following
         if self.leading is not None:
-            return self._missing_copy(now)
+            return self._blocked_commit_reason(now)
         if following is None or (following.primary and following.silent_us(now.boot_us) < node.timing.grace_us):
             return None
         if self._is_witness_silent:
@@ -189,15 +189,15 @@ class Replica:
             return "the register counts in another data directory of this node: this one was made anew and may not lead"
         return f"only what is in sync may lead, and that is {' and '.join(names)}: bring it back"
 
-    def _missing_copy(self, now: ClockReading) -> str | None:
+    def _blocked_commit_reason(self, now: ClockReading) -> str | None:
         """Return an explanation if commits are blocked because both a backup and the witness are unreachable (R3)."""
         node = self.node
         assert node.register is not None
-        others = [member.node for member in node.register.in_sync if member != node.me]
+        backups = [member.node for member in node.register.in_sync if member != node.me]
         is_blocked = self.speaks(now) and self.uncommitted_us(now) >= node.timing.grace_us
-        if not (others and is_blocked and self._is_witness_silent):
+        if not (backups and is_blocked and self._is_witness_silent):
             return None
-        return COPY_MISSING.format(nodes=" and ".join(others))
+        return COPY_MISSING.format(nodes=" and ".join(backups))
 
     @property
     def _is_witness_silent(self) -> bool:
@@ -209,7 +209,7 @@ class Replica:
         return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
     @property
-    def _opening(self) -> bool:
+    def _is_opening(self) -> bool:
         """Whether this node has won the epoch but is still applying its log before it can act as primary."""
         return self.role is Role.OPENING and self.leading is None
 
@@ -220,7 +220,7 @@ class Replica:
     def deadline(self, now: ClockReading) -> int:
         """Return the latest time at which `tick` must be called, in µs since boot."""
         due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
-        return now.boot_us if self.node.lagging or self._opening else due_us
+        return now.boot_us if self.node.lagging or self._is_opening else due_us
 
     # -- inputs
 
@@ -232,13 +232,13 @@ class Replica:
         """
         if self.leading is None or self.leading.leaves or self.role is Role.HALTED:
             register = self.node.register
-            leader = register.primary.node if register is not None and register.primary != self.node.me else None
-            return Refusal("NOT_ACTIVE", leader)
+            primary_name = register.primary.node if register is not None and register.primary != self.node.me else None
+            return Refusal("NOT_ACTIVE", primary_name)
         try:
             return self.leading.submit(waiter, application, command, now)
         except UnknownEvent as error:
             self._halt_at(error)
-            self.node.out = self._effects()  # halt now; the next `flush` returns the effects
+            self.node.out = self._take_effects()  # halt now; the next `flush` returns the effects
             return Refusal("NOT_ACTIVE")
         except Exception as error:
             self.failure = error  # recorded because the caller is application code, whose own errors are contained
@@ -248,7 +248,7 @@ class Replica:
         """Start writing the submitted requests as one batch, if possible. Call this after each event loop iteration."""
         if self.leading is not None and self.leading.open_batch is not None:
             self.leading.flush(now)
-        return self._effects() if self.node.out else []
+        return self._take_effects() if self.node.out else []
 
     def persisted(self, serial: int, now: ClockReading) -> list[Effect]:
         """Handle the completion of all requested disk writes (`PersistWrite`) up to number `serial`."""
@@ -258,12 +258,12 @@ class Replica:
         try:
             if self.leading is not None:
                 self.leading.on_persisted(now)
-                self._serve()
+                self._start_serving_if_ready()
             elif self.following is not None:
                 self.following.on_persisted(now.boot_us)
         except UnknownEvent as error:
             self._halt_at(error)
-        return self._effects()
+        return self._take_effects()
 
     def leave(self, now: ClockReading, *, ends: bool = False) -> list[Effect]:
         """Start a graceful handover or shutdown.
@@ -272,21 +272,21 @@ class Replica:
         primary to stop waiting for it (R12). Keep driving the replica until `has_left` returns True.
         """
         node, register, following = self.node, self.node.register, self.following
-        self._ends, self._left_epoch = ends, None
+        self._is_exiting, self._left_epoch = ends, None
         if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
             return []  # commits do not wait for this node, or no other node could take over
         if self.leading is not None:
-            self._stays_at_us = now.boot_us + node.timing.lease_us
-            self._leaves_until_us = self._stays_at_us + node.timing.grace_us
+            self._handover_deadline_us = now.boot_us + node.timing.lease_us
+            self._leave_deadline_us = self._handover_deadline_us + node.timing.grace_us
             self.leading.leave(now)
         elif following is not None and following.primary is not None and ends:
-            self._leaves_until_us = now.boot_us + node.timing.grace_us
-            self._tell_leaving(following.primary)
-        return self._effects()
+            self._leave_deadline_us = now.boot_us + node.timing.grace_us
+            self._send_leaving(following.primary)
+        return self._take_effects()
 
     def has_left(self, now: ClockReading) -> bool:
         """Return whether `leave` has finished: a later epoch has started, it timed out, or there was nothing to do."""
-        until_us = self._leaves_until_us
+        until_us = self._leave_deadline_us
         left_epoch = self._left_epoch
         is_replaced = self.leading is None and left_epoch is not None and self.node.epoch > left_epoch
         return until_us is None or now.boot_us >= until_us or is_replaced
@@ -295,7 +295,7 @@ class Replica:
         """Persist the commit point before a clean exit, so that readers of the log see all committed events."""
         if self.role is not Role.HALTED:
             self.node.save_commit(now.boot_us)
-        return self._effects()
+        return self._take_effects()
 
     def step(self, message: Message, sender: str, now: ClockReading) -> list[Effect]:
         """Handle a message from node `sender` or from WITNESS. Invalid or stale messages are counted and ignored."""
@@ -307,7 +307,7 @@ class Replica:
             self.node.ignore("malformed")
         except UnknownEvent as error:
             self._halt_at(error)
-        return self._effects()
+        return self._take_effects()
 
     def tick(self, now: ClockReading) -> list[Effect]:
         """Run timed work: heartbeats, the current role's timers, and takeover if the primary is silent."""
@@ -315,66 +315,66 @@ class Replica:
             return []
         now_us = now.boot_us
         self._next_tick_us = now_us + self.node.timing.beacon_us
-        self._beat_if_due(now)
+        self._send_heartbeat_if_due(now)
         try:
-            if self._opening:
-                self._open(now)
+            if self._is_opening:
+                self._become_primary(now)
             elif self.leading is not None:
                 self.leading.tick(now)
-                self._serve()
+                self._start_serving_if_ready()
                 self._hand_over(now)
             elif self.following is not None:
                 self.following.tick(now_us)
-                self._seek(now)
+                self._try_promotion(now)
         except UnknownEvent as error:
             self._halt_at(error)
-        return self._effects()
+        return self._take_effects()
 
     # -- messages
 
     def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
         match message:
             case Registered(register):
-                if self._ours(register.cluster_id):
+                if self._is_own_cluster(register.cluster_id):
                     self._on_registered(message, now)
             case Outdated(cluster_id, epoch):
-                if self._ours(cluster_id):
+                if self._is_own_cluster(cluster_id):
                     self.node.ignore("outdated")
-                    self._hint(epoch, now)
+                    self._on_epoch_hint(epoch, now)
             case Beacon(register):
-                if self._ours(register.cluster_id):
+                if self._is_own_cluster(register.cluster_id):
                     self._on_beacon(message, sender, now)
             case Frame(cluster_id, epoch):
-                if self._ours(cluster_id) and (following := self._follows(epoch, sender)):
+                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
                     following.on_frame(message, now.boot_us)
             case Batches(cluster_id, epoch):
-                if self._ours(cluster_id) and (following := self._follows(epoch, sender)):
+                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
                     following.on_batches(message, now.boot_us)
             case Mismatch(cluster_id, epoch):
-                if self._ours(cluster_id) and (following := self._follows(epoch, sender)):
+                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
                     following.on_mismatch(message, now.boot_us)
             case RolledBack(cluster_id, epoch):
-                if self._ours(cluster_id) and self._follows(epoch, sender):
+                if self._is_own_cluster(cluster_id) and self._backup_role_for(epoch, sender):
                     self._on_rolled_back(message)
             case Ack(cluster_id, epoch) | BeaconAck(cluster_id, epoch) | Fetch(cluster_id, epoch):
-                if self._ours(cluster_id) and (leading := self._leads(epoch)):
-                    self._on_follower(leading, message, now)
+                if self._is_own_cluster(cluster_id) and (leading := self._primary_role_for(epoch)):
+                    self._on_backup_message(leading, message, now)
             case Leaving(cluster_id):
-                if self._ours(cluster_id):
+                if self._is_own_cluster(cluster_id):
                     self._on_leaving(message, sender, now)
             case Granted():
-                if self._ours(message.cluster_id):
+                if self._is_own_cluster(message.cluster_id):
                     self._on_granted(message, now)
             case _:
                 self.node.ignore("not for a data node")
 
-    def _ours(self, cluster_id: str) -> bool:
+    def _is_own_cluster(self, cluster_id: str) -> bool:
         if cluster_id != self.node.cluster_id:
             self.node.ignore("another cluster")
             return False
         return True
 
-    def _follows(self, epoch: int, sender: str) -> BackupRole | None:
+    def _backup_role_for(self, epoch: int, sender: str) -> BackupRole | None:
         """Return this node's `BackupRole` if it should handle a message from `sender` in `epoch`, otherwise None.
 
         Only messages from the current epoch's primary are handled. Once this node has begun a takeover, it ignores the
@@ -392,7 +392,7 @@ class Replica:
             return self.following
         return None
 
-    def _leads(self, epoch: int) -> PrimaryRole | None:
+    def _primary_role_for(self, epoch: int) -> PrimaryRole | None:
         """Return this node's `PrimaryRole` if it is the primary of `epoch`, otherwise None.
 
         Acknowledgements from backups pass this check, so those from another epoch never count toward a commit (R1).
@@ -405,7 +405,7 @@ class Replica:
             return self.leading
         return None
 
-    def _on_follower(self, leading: PrimaryRole, message: Message, now: ClockReading) -> None:
+    def _on_backup_message(self, leading: PrimaryRole, message: Message, now: ClockReading) -> None:
         match message:
             case Ack():
                 leading.on_ack(message, now)
@@ -413,7 +413,7 @@ class Replica:
                 leading.on_beacon_ack(message, now)
             case Fetch():
                 leading.on_fetch(message)
-        self._serve()
+        self._start_serving_if_ready()
         self._hand_over(now)
 
     def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
@@ -426,23 +426,23 @@ class Replica:
             if register.epoch < node.epoch:
                 node.tell(sender, Outdated(node.cluster_id, node.epoch))
             return
-        if register.epoch > node.epoch and not self._believes(sender, now):
+        if register.epoch > node.epoch and not self._trusts_unconfirmed_epoch(sender, now):
             node.ignore("epoch not confirmed yet")
-            self._hint(register.epoch, now)
+            self._on_epoch_hint(register.epoch, now)
             return
-        self._learn(register, now)
+        self._on_register(register, now)
         if register != node.register:
             node.ignore("another register")
             return
-        following = self._follows(register.epoch, sender)
+        following = self._backup_role_for(register.epoch, sender)
         if following is not None:
             self._beacon_skew_us = beacon.ts_us - now.wall_us
             following.on_beacon(beacon, now.boot_us)
             following.tick(now.boot_us)
-            self._beat_if_due(now)
+            self._send_heartbeat_if_due(now)
             self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
 
-    def _believes(self, sender: str, now: ClockReading) -> bool:
+    def _trusts_unconfirmed_epoch(self, sender: str, now: ClockReading) -> bool:
         """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
 
         Normally the witness must confirm a new epoch, so this is allowed only while the witness is not responding. A
@@ -462,7 +462,7 @@ class Replica:
         would be lost.
         """
         if notice.member == self.node.me and notice.seq > self.node.chain.durable.seq:
-            self._halt("ROLLED_BACK", f"this disk acknowledged up to {notice.seq} and has forgotten part of it")
+            self._halt("ROLLED_BACK", f"the disk has lost events that it had acknowledged, up to seq {notice.seq}")
         else:
             self.node.ignore("rolled back no longer")
 
@@ -477,27 +477,27 @@ class Replica:
         if leading is None or not leading.leaves:
             return
         assert node.register is not None
-        if now.boot_us >= self._stays_at_us or node.register.in_sync == (node.me,):
+        if now.boot_us >= self._handover_deadline_us or node.register.in_sync == (node.me,):
             leading.stay()
-            self._leaves_until_us = self._left_epoch = None
+            self._leave_deadline_us = self._left_epoch = None
         elif leading.heir is not None and self._left_epoch != node.epoch:
             self._left_epoch = node.epoch
             node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
-    def _step_down(self, heir: str, now: ClockReading) -> None:
+    def _step_down(self, successor: str, now: ClockReading) -> None:
         """Stop acting as primary, then notify the successor.
 
         The successor starts accepting writes as soon as it is notified. If this node were still answering reads then,
         it could return stale data (R11).
         """
         node = self.node
-        self._move("the lead was handed over")
+        self._change_role("the lead was handed over")
         self.leading = None
         node.drop_speculation()
-        self.following = self._follows_by(node, now.boot_us)
-        self._tell_leaving(heir)
+        self.following = self._backup_factory(node, now.boot_us)
+        self._send_leaving(successor)
 
-    def _awaits_heir(self, now: ClockReading) -> bool:
+    def _awaits_successor(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
 
         While it waits, it sends no heartbeats to the witness, so that the witness allows the takeover. If no server
@@ -508,13 +508,13 @@ class Replica:
         node, following = self.node, self.following
         if self._left_epoch != node.epoch or (following is not None and following.primary is not None):
             return False
-        return following is None or self._ends or following.silent_us(now.boot_us) < node.timing.grace_us
+        return following is None or self._is_exiting or following.silent_us(now.boot_us) < node.timing.grace_us
 
-    def _tell_leaving(self, to: str) -> None:
+    def _send_leaving(self, recipient: str) -> None:
         node = self.node
         self._left_epoch = node.epoch
-        node.tell(to, Leaving(node.cluster_id, node.epoch, node.me))
-        node.has_left = self._ends
+        node.tell(recipient, Leaving(node.cluster_id, node.epoch, node.me))
+        node.has_left = self._is_exiting
 
     def _on_leaving(self, leaving: Leaving, sender: str, now: ClockReading) -> None:
         """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
@@ -522,15 +522,15 @@ class Replica:
         if leaving.member.node != sender:
             node.ignore("malformed")
         elif self.leading is not None:
-            if self._leads(leaving.epoch):
+            if self._primary_role_for(leaving.epoch):
                 self.leading.on_leaving(leaving.member, now.boot_us)
-        elif (following := self._follows(leaving.epoch, sender)) is not None:
+        elif (following := self._backup_role_for(leaving.epoch, sender)) is not None:
             following.is_left = True
-            self._seek(now)
+            self._try_promotion(now)
 
     # -- leader election
 
-    def _beat_if_due(self, now: ClockReading) -> None:
+    def _send_heartbeat_if_due(self, now: ClockReading) -> None:
         """Send the witness a heartbeat if one is due.
 
         It may be sent slightly early, together with the heartbeat between primary and backup (`Beacon`), so that the
@@ -540,71 +540,70 @@ class Replica:
         if now.boot_us < self._next_heartbeat_us:
             return
         self._next_heartbeat_us = now.boot_us + timing.heartbeat_us - timing.beacon_us // 2
-        self._hinted = False
-        if not self._awaits_heir(now):
+        self._has_queried_witness = False
+        if not self._awaits_successor(now):
             self._unanswered_heartbeats += 1
-            self._beat(now)
+            self._send_heartbeat(now)
 
-    def _beat(self, now: ClockReading) -> None:
+    def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
         if self.speaks(now):
             self.node.tell_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
 
-    def _hint(self, epoch: int, now: ClockReading) -> None:
-        """Query the witness immediately when a peer reports a newer epoch, at most once per heartbeat interval (R15).
-        """
-        if epoch > self.node.epoch and not self._hinted:
-            self._hinted = True
-            self._beat(now)
+    def _on_epoch_hint(self, epoch: int, now: ClockReading) -> None:
+        """Query the witness at once when a peer reports a newer epoch, at most once per heartbeat interval (R15)."""
+        if epoch > self.node.epoch and not self._has_queried_witness:
+            self._has_queried_witness = True
+            self._send_heartbeat(now)
 
     def _on_registered(self, registered: Registered, now: ClockReading) -> None:
         node = self.node
         is_first = node.witness_said_us is None
-        register, known = registered.register, node.register
-        if known is not None and register.epoch == known.epoch and register != known:
+        register, current_register = registered.register, node.register
+        if current_register is not None and register.epoch == current_register.epoch and register != current_register:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
             return
         self._unanswered_heartbeats = 0
         node.witness_said_us = registered.said_us
-        self._learn(register, now)
+        self._on_register(register, now)
         if self.leading is not None and self.leading.heir is not None and self._left_epoch == node.epoch:
             self._step_down(self.leading.heir, now)
         if is_first:
-            self._seek(now)
+            self._try_promotion(now)
 
-    def _learn(self, register: Register, now: ClockReading) -> None:
+    def _on_register(self, register: Register, now: ClockReading) -> None:
         """Adopt the membership record `register` if it is newer, and become primary or backup accordingly."""
         node = self.node
         if register.epoch <= node.epoch:
             return
-        mine = register.primary == node.me and register.author == node.life and register.epoch == node.epoch + 1
-        if mine and self.leading is not None:
+        is_own_claim = register.primary == node.me and register.author == node.life and register.epoch == node.epoch + 1
+        if is_own_claim and self.leading is not None:
             self.leading.on_register(register, now)
-        elif mine and self.role is Role.CLAIMING:
+        elif is_own_claim and self.role is Role.CLAIMING:
             node.adopt(register, now.boot_us)
             self.following = None
-            self._move("the register is ours")
-            self._open(now)
+            self._change_role("the register is ours")
+            self._become_primary(now)
         else:
             if self.role is not Role.FOLLOWING:
-                self._move("another epoch began")
+                self._change_role("another epoch began")
             self.leading = None
             node.drop_speculation()
             node.adopt(register, now.boot_us)
-            self.following = self._follows_by(node, now.boot_us)
+            self.following = self._backup_factory(node, now.boot_us)
 
-    def _seek(self, now: ClockReading) -> None:
+    def _try_promotion(self, now: ClockReading) -> None:
         """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
         node, now_us, following = self.node, now.boot_us, self.following
         register = node.register
         if following is None or register is None or node.me not in register.in_sync or not self.speaks(now):
             return
-        if node.witness_said_us is None or self._awaits_heir(now):
+        if node.witness_said_us is None or self._awaits_successor(now):
             return
         if self.role is Role.CLAIMING:
             self._send_claim(now_us)
         elif self.role is Role.FOLLOWING and register.primary == node.me:
-            self._cause, self._silence_us, self._promoting_us = "start", 0, now_us
+            self._cause, self._silence_us, self._promotion_started_us = "start", 0, now_us
             self._claim("the register names this node, which restarted", now)
         elif self.role is Role.FOLLOWING and following.silent_us(now_us) >= node.timing.grace_us:
             self._send_prevote(now_us)
@@ -616,8 +615,10 @@ class Replica:
 
     def _on_granted(self, granted: Granted, now: ClockReading) -> None:
         node, following = self.node, self.following
-        fits = granted.member == node.me and granted.epoch == node.epoch and node.witness_said_us is not None
-        if self.role is not Role.FOLLOWING or following is None or not fits:
+        is_for_this_claim = (
+            granted.member == node.me and granted.epoch == node.epoch and node.witness_said_us is not None
+        )
+        if self.role is not Role.FOLLOWING or following is None or not is_for_this_claim:
             node.ignore("grant not asked for")
             return
         silent_us = following.silent_us(now.boot_us)
@@ -625,15 +626,15 @@ class Replica:
             node.ignore("grant after the primary spoke")
             return
         self._cause = "switchover" if following.is_left else "failover"
-        self._silence_us, self._promoting_us = now.boot_us - following.heard_us, now.boot_us
+        self._silence_us, self._promotion_started_us = now.boot_us - following.heard_us, now.boot_us
         if node.promised > node.epoch:
             self._claim("the witness granted again what was promised before", now)
             return
         self._promise_serial = node.promise(node.epoch + 1, now.boot_us)
-        self._move("the witness granted the prevote")
+        self._change_role("the witness granted the prevote")
 
     def _claim(self, reason: str, now: ClockReading) -> None:
-        self._move(reason)
+        self._change_role(reason)
         self._claim_sent_us = -(1 << 62)
         self._send_claim(now.boot_us)
 
@@ -648,27 +649,27 @@ class Replica:
             self._claim_sent_us = now_us
             node.swap(node.me, members(node.me))
 
-    def _open(self, now: ClockReading) -> None:
+    def _become_primary(self, now: ClockReading) -> None:
         """Start acting as primary once the whole local log, including uncommitted batches, has been applied (R5)."""
         node = self.node
         if self.leading is None and node.fold_up_to(node.chain.head.seq):
-            self.leading = self._leads_by(node, now, self._cause, self._silence_us, self._promoting_us)
+            self.leading = self._primary_factory(node, now, self._cause, self._silence_us, self._promotion_started_us)
 
-    def _serve(self) -> None:
+    def _start_serving_if_ready(self) -> None:
         if self.role is Role.OPENING and self.leading is not None and self.leading.opened:
-            self._move("the epoch's first batch has committed")
+            self._change_role("the epoch's first batch has committed")
 
-    def _move(self, reason: str) -> None:
+    def _change_role(self, reason: str) -> None:
         before, self.role = self.role, TRANSITIONS[self.role, reason]
         self.node.out.append(RoleChanged(before, self.role, self.node.epoch, reason))
 
-    def _halt(self, code: str, sentence: str) -> None:
-        self.node.out.append(Halt(code, sentence))
+    def _halt(self, code: str, message: str) -> None:
+        self.node.out.append(Halt(code, message))
 
-    def _halt_at(self, event: UnknownEvent) -> None:
-        self._halt(event.code, str(event))
+    def _halt_at(self, error: UnknownEvent) -> None:
+        self._halt(error.code, str(error))
 
-    def _effects(self) -> list[Effect]:
+    def _take_effects(self) -> list[Effect]:
         effects, self.node.out = self.node.out, []
         for effect in effects:
             if type(effect) is Halt and self.role is not Role.HALTED:

@@ -46,12 +46,12 @@ class Timing:
     def __post_init__(self) -> None:
         if self.beacon_us <= 0:
             raise ValueError("the beacon interval must be more than 0 ms")
-        for order in ORDERS:
-            lesser_us, greater_us = getattr(self, f"{order.lesser}_us"), getattr(self, f"{order.greater}_us")
-            if not order.holds(lesser_us, greater_us):
-                relation = "at most" if order.equal_allowed else "less than"
-                raise ValueError(f"{_named(order.lesser, lesser_us)} must be {relation} "
-                                 f"{_named(order.greater, greater_us)}")  # fmt: skip
+        for constraint in ORDERS:
+            lesser_us, greater_us = getattr(self, f"{constraint.lesser}_us"), getattr(self, f"{constraint.greater}_us")
+            if not constraint.holds(lesser_us, greater_us):
+                relation = "at most" if constraint.equal_allowed else "less than"
+                raise ValueError(f"{_format_interval(constraint.lesser, lesser_us)} must be {relation} "
+                                 f"{_format_interval(constraint.greater, greater_us)}")  # fmt: skip
 
     @property
     def heartbeat_us(self) -> int:
@@ -63,7 +63,7 @@ class Timing:
         return self.beacon_us if 8 * self.beacon_us > self.grace_us else 2 * self.beacon_us
 
 
-def _named(interval: str, value_us: int) -> str:
+def _format_interval(interval: str, value_us: int) -> str:
     return f"{interval} ({value_us // 1000} ms)"
 
 

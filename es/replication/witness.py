@@ -88,8 +88,8 @@ class Witness:
         if message.cluster_id != register.cluster_id:
             return self._ignore("another cluster")
         if message.epoch > register.epoch:
-            return [_rolled_back(register, message)]
-        self._hear(message.member, now_us)
+            return [_rollback_halt(register, message)]
+        self._record_contact(message.member, now_us)
         effects: list[WitnessEffect] = []
         if isinstance(message, Prevote):
             effects += self._prevote(message, register, now_us)
@@ -100,12 +100,12 @@ class Witness:
         assert self.register is not None
         return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
 
-    def _hear(self, member: Member, now_us: int) -> None:
+    def _record_contact(self, member: Member, now_us: int) -> None:
         """Record when `member` was last seen. Only current cluster members are tracked, which bounds the table."""
         assert self.register is not None
-        known = {self.register.primary, *self.register.in_sync}
-        self.heard_us = {peer: at_us for peer, at_us in self.heard_us.items() if peer in known}
-        if member in known:
+        current_members = {self.register.primary, *self.register.in_sync}
+        self.heard_us = {peer: at_us for peer, at_us in self.heard_us.items() if peer in current_members}
+        if member in current_members:
             self.heard_us[member] = now_us
 
     def _prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
@@ -114,14 +114,14 @@ class Witness:
             "prevote for another epoch" if prevote.epoch != register.epoch
             else "prevote of a node not in sync" if prevote.member not in register.in_sync
             else "prevote of the primary" if prevote.member == register.primary
-            else "prevote while the primary lives" if self._lives(register.primary, now_us)
+            else "prevote while the primary lives" if self._is_alive(register.primary, now_us)
             else None
         )  # fmt: skip
         if refusal is not None:
             return self._ignore(refusal)
         return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
-    def _lives(self, primary: Member, now_us: int) -> bool:
+    def _is_alive(self, primary: Member, now_us: int) -> bool:
         """Return whether the primary has been heard from within the failover timeout.
 
         A witness that has just started has not heard from anyone, so it measures the timeout from its own start.
@@ -144,7 +144,7 @@ class Witness:
             else "swap without its primary in sync" if swap.primary not in swap.in_sync
             else "swap that counts in a stranger" if not {peer.node for peer in swap.in_sync} <= self.names
             else "swap that waited" if not 0 <= now_us - swap.said_us < self.timing.grace_us
-            else "swap while the primary lives" if is_takeover and self._lives(register.primary, now_us)
+            else "swap while the primary lives" if is_takeover and self._is_alive(register.primary, now_us)
             else None
         )  # fmt: skip
         if refusal is not None:
@@ -160,12 +160,12 @@ class Witness:
         self.changes += 1
         return [SaveRegister(self.register)]
 
-    def _ignore(self, why: WitnessWhy) -> list[WitnessEffect]:
-        self.ignored[why] += 1
+    def _ignore(self, reason: WitnessWhy) -> list[WitnessEffect]:
+        self.ignored[reason] += 1
         return []
 
 
-def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
+def _rollback_halt(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
     """Return the effect that halts a witness whose stored epoch is older than one that a server knows (R17).
 
     The witness stores each epoch before any node can learn of it, so its storage must have been rolled back. Continuing
@@ -173,8 +173,9 @@ def _rolled_back(register: Register, message: Heartbeat | Prevote | CompareAndSw
     """
     return Halt(
         "ROLLED_BACK",
-        f"server {message.member.node} knows epoch {message.epoch}, and this register is of epoch {register.epoch}: it "
-        "was put back from an older copy, or its disk has forgotten the newer one; only the newest may be served",
+        f"server {message.member.node} knows epoch {message.epoch}, but the stored register is of epoch "
+        f"{register.epoch}: the witness was restored from an older copy, or its disk lost a write; "
+        "rebuild its register from the servers",
     )
 
 
@@ -188,8 +189,8 @@ class KnownRegisters(NamedTuple):
 def known_by(log: EventLog) -> tuple[Member, KnownRegisters]:
     """Return the member that owns `log`, and the membership records (`Register`) stored in it."""
     records = (log.record(name) for name in (REGISTER, PROPOSED))
-    known = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
-    return Member(log.identity.node, log.identity.incarnation), known
+    registers = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
+    return Member(log.identity.node, log.identity.incarnation), registers
 
 
 def newest_known(known: Iterable[KnownRegisters]) -> Register | None:

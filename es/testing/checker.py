@@ -56,9 +56,11 @@ class InvariantChecker:
 
     def on_promise(self, node: str, promised: int) -> None:
         """Check that the lowest epoch a node will follow never drops below the value once stored on its disk (I3)."""
-        floor = self.promised_of.get(node, 0)
-        if promised < floor:
-            raise InvariantViolation("I3", f"{node} accepts epoch {promised} despite promising at least epoch {floor}")
+        durable_promise = self.promised_of.get(node, 0)
+        if promised < durable_promise:
+            raise InvariantViolation(
+                "I3", f"{node} accepts epoch {promised} despite promising at least epoch {durable_promise}"
+            )
 
     def on_durable_promise(self, node: str, promised: int) -> None:
         """Record that a node has durably promised never to follow an epoch below the given one."""
@@ -140,12 +142,14 @@ class InvariantChecker:
         This covers I4, I5, I7, I8 and R13, and runs once the cluster has healed.
         """
         histories = {name: [batch.data for batch in log.batches()] for name, log in logs.items()}
-        first, *others = histories.values()
-        if any(other != first for other in others):
+        first_history, *other_histories = histories.values()
+        if any(other != first_history for other in other_histories):
             raise InvariantViolation("I7", "the logs still differ after all injected faults were removed")
         log = next(iter(logs.values()))
-        for broken in check_history(log.batches()):
-            raise InvariantViolation("I1" if broken.rule == "epoch" else "I2", f"seq {broken.seq}: {broken.sentence}")
+        for violation in check_history(log.batches()):
+            raise InvariantViolation(
+                "I1" if violation.rule == "epoch" else "I2", f"seq {violation.seq}: {violation.sentence}"
+            )
         hashes = {seq: batch.hash for batch in log.batches() for seq in (batch.last_seq,)}
         for last_seq, batch in self.committed.items():
             if hashes.get(last_seq) != batch.hash:
@@ -157,7 +161,7 @@ class InvariantChecker:
         for name, replica in replicas.items():
             self.on_process_end(name, replica)
         self._check_time(log)
-        self._refold(replicas, log)
+        self._check_replayed_state(replicas, log)
 
     def _check_time(self, log: EventLog) -> None:
         """Check that batch timestamps never advance faster than real time between any two batches (R13).
@@ -180,19 +184,19 @@ class InvariantChecker:
             slowest_us = min(slowest_us, passed_us - before_us)
             before_us = read_us
 
-    def _refold(self, replicas: dict[str, Replica], log: EventLog) -> None:
+    def _check_replayed_state(self, replicas: dict[str, Replica], log: EventLog) -> None:
         """Check that each node's state equals a fresh replay of the log up to the same position (I8)."""
         if not replicas:
             return
         fold = next(iter(replicas.values())).node.fold.fresh()
         for name, replica in sorted(replicas.items(), key=lambda item: item[1].node.fold.seq):
-            live: Fold = replica.node.fold
+            live_state: Fold = replica.node.fold
             for batch in log.batches(fold.seq + 1):
-                if batch.last_seq > live.seq:
+                if batch.last_seq > live_state.seq:
                     break
                 fold.apply(batch)
-            for machine in live.machines:
-                if fold.machines[machine].to_plain() != live.machines[machine].to_plain():
+            for machine in live_state.machines:
+                if fold.machines[machine].to_plain() != live_state.machines[machine].to_plain():
                     raise InvariantViolation("I8", f"the state of {name} differs from a replay of its log")
 
 
@@ -211,14 +215,14 @@ def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
     """
     by_beginning = sorted(spans)
     by_end = sorted(by_beginning, key=lambda span: span.ended_us)
-    highest_seq, ended, found = 0, 0, []
+    highest_seq, ended_count, stale_spans = 0, 0, []
     for span in by_beginning:
-        while by_end[ended].ended_us < span.began_us:
-            highest_seq = max(highest_seq, by_end[ended].seq)
-            ended += 1
+        while by_end[ended_count].ended_us < span.began_us:
+            highest_seq = max(highest_seq, by_end[ended_count].seq)
+            ended_count += 1
         if span.seq <= highest_seq:
-            found.append(span)
-    return found
+            stale_spans.append(span)
+    return stale_spans
 
 
 class RegisterRebuildChecker:
@@ -233,24 +237,26 @@ class RegisterRebuildChecker:
 
     def on_commit(self, disks: Sequence[SimulatedDisk], batch: Batch) -> None:
         """Check that every server that could become primary after a witness rebuild has the batch just committed."""
-        intact = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
-        stored = [(log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact.values()]
-        if stored != self._stored:
-            self._stored, self._leaders = stored, _possible_leaders(dict(map(known_by, intact.values())))
+        intact_logs = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
+        stored_records = [
+            (log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact_logs.values()
+        ]
+        if stored_records != self._stored:
+            self._stored, self._leaders = stored_records, _possible_leaders(dict(map(known_by, intact_logs.values())))
         for member, register in self._leaders:
-            if not intact[member].holds(batch):
-                after = f"rebuilding the register from epoch {register.epoch}"
+            if not intact_logs[member].holds(batch):
+                context = f"rebuilding the register from epoch {register.epoch}"
                 raise InvariantViolation(
-                    "R10", f"after {after}, {member.node} may lead without committed seq {batch.last_seq}"
+                    "R10", f"after {context}, {member.node} may lead without committed seq {batch.last_seq}"
                 )
 
 
-def _possible_leaders(known: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
+def _possible_leaders(registers_by_member: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
     """Return (member, source record) for each server that could lead after a witness rebuild from any set of disks."""
     leaders: list[tuple[Member, Register]] = []
-    for size in range(1, len(known) + 1):
-        for subset in combinations(known, size):
-            disks = [known[member] for member in subset]
+    for size in range(1, len(registers_by_member) + 1):
+        for subset in combinations(registers_by_member, size):
+            disks = [registers_by_member[member] for member in subset]
             newest = newest_known(disks)
             if newest is not None and may_have_changed(disks) <= set(subset):
                 leaders += ((member, newest) for member in newest.in_sync)

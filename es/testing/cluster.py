@@ -162,8 +162,8 @@ class SimulatedCluster(SimulatedWorld):
         self._restore_at_seq = {name: RESTORE_EVENTS // (rank + 1) for rank, name in enumerate(servers)}
         in_sync = members(*(node.member for node in self.nodes.values()))
         self.register = Register(CLUSTER_ID, 1, self.nodes[servers[0]].member, in_sync, 1)
-        self._saving: PendingRegisterWrite | None = None
-        self._witness_draw = random.Random(f"witness {seed}")
+        self._pending_register_write: PendingRegisterWrite | None = None
+        self._witness_random = random.Random(f"witness {seed}")
         self.witness: Witness | None = Witness(self.register, timing, self.clock(WITNESS).boot_us, self.nodes)
         for node in self.nodes.values():
             self._boot(node)
@@ -195,11 +195,11 @@ class SimulatedCluster(SimulatedWorld):
             node.flush_planned = True
             self.after(self.between(0, 1_000), self._flush, node, node.lives)
 
-    def _flush(self, node: SimulatedNode, run: int) -> None:
-        if node.lives != run:
+    def _flush(self, node: SimulatedNode, run_number: int) -> None:
+        if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._flush, node, run)
+            self._postpone(node, self._flush, node, run_number)
             return
         node.flush_planned = False
         self._carry_out(node, node.replica.flush(self.clock(node.name)))
@@ -224,10 +224,10 @@ class SimulatedCluster(SimulatedWorld):
         """
         if self.seed % PACKED_EVERY:
             return message
-        arrived = unpack(pack(message))
-        if arrived != message:
-            raise InvariantViolation("wire", f"{message} was decoded as {arrived}")
-        return arrived
+        decoded = unpack(pack(message))
+        if decoded != message:
+            raise InvariantViolation("wire", f"{message} was decoded as {decoded}")
+        return decoded
 
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call` for when a paused process resumes. Drop it if the process is down."""
@@ -238,31 +238,31 @@ class SimulatedCluster(SimulatedWorld):
         """Deliver a message to the witness, delaying it while the witness is writing to its disk."""
         if self.witness is None:
             return
-        if self._saving is not None:
-            self.after(self._saving.until_us - self.now_us, self._ask_witness, _, message)
+        if self._pending_register_write is not None:
+            self.after(self._pending_register_write.until_us - self.now_us, self._ask_witness, _, message)
         else:
             self._apply_witness_effects(self.witness.step(self._over_the_wire(message), self.clock(WITNESS).boot_us))
 
     def _apply_witness_effects(self, effects: Sequence[WitnessEffect]) -> None:
-        for done, effect in enumerate(effects, start=1):
+        for next_index, effect in enumerate(effects, start=1):
             if isinstance(effect, SaveRegister):
-                self._save(effect.register, effects[done:])
+                self._save(effect.register, effects[next_index:])
                 return
             if isinstance(effect, Halt):
                 raise InvariantViolation("halt", f"the witness halted: {effect.code}: {effect.sentence}")
             self.send(WITNESS, effect.node, self._deliver, effect.message, WITNESS)
 
-    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> PendingRegisterWrite:
-        delay_us = self._disk_us(self._witness_draw)
-        self._saving = saving = PendingRegisterWrite(register, self.now_us + delay_us)
-        self.after(delay_us, self._saved, saving, then)
-        return saving
+    def _save(self, register: Register, remaining_effects: Sequence[WitnessEffect]) -> PendingRegisterWrite:
+        delay_us = self._disk_us(self._witness_random)
+        self._pending_register_write = pending_write = PendingRegisterWrite(register, self.now_us + delay_us)
+        self.after(delay_us, self._on_register_saved, pending_write, remaining_effects)
+        return pending_write
 
-    def _saved(self, saving: PendingRegisterWrite, effects: Sequence[WitnessEffect]) -> None:
+    def _on_register_saved(self, pending_write: PendingRegisterWrite, effects: Sequence[WitnessEffect]) -> None:
         """Complete the witness's write and carry out the effects that were waiting for it."""
-        if self._saving is saving:
-            self._saving = None
-            self._store(saving.register)
+        if self._pending_register_write is pending_write:
+            self._pending_register_write = None
+            self._store(pending_write.register)
             self._apply_witness_effects(effects)
 
     def _store(self, register: Register) -> None:
@@ -286,11 +286,11 @@ class SimulatedCluster(SimulatedWorld):
         node.heard = set()
         self._wake(node, node.lives)
 
-    def _wake(self, node: SimulatedNode, run: int) -> None:
-        if node.lives != run:
+    def _wake(self, node: SimulatedNode, run_number: int) -> None:
+        if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._wake, node, run)
+            self._postpone(node, self._wake, node, run_number)
             return
         now = self.clock(node.name)
         if now.boot_us >= node.replica.deadline(now):
@@ -298,7 +298,7 @@ class SimulatedCluster(SimulatedWorld):
         replica = node.replica
         if replica is not None:
             now = self.clock(node.name)
-            self.after(max(replica.deadline(now) - now.boot_us, 100), self._wake, node, run)
+            self.after(max(replica.deadline(now) - now.boot_us, 100), self._wake, node, run_number)
 
     def _carry_out(self, node: SimulatedNode, effects: Sequence[Effect]) -> None:
         """Execute a replica's effects (`es.replication.effects`) on the simulated hardware."""
@@ -310,24 +310,24 @@ class SimulatedCluster(SimulatedWorld):
         for effect in effects:
             self._duties[type(effect)](node, effect)
 
-    def _persist(self, node: SimulatedNode, persist: PersistWrite) -> None:
+    def _persist(self, node: SimulatedNode, effect: PersistWrite) -> None:
         disk = node.disk
-        disk.under_way.append((persist.serial, persist.write))
+        disk.under_way.append((effect.serial, effect.write))
         disk.free_us = max(disk.free_us, self.now_us) + self._disk_us(self.random)
-        self.after(disk.free_us - self.now_us, self._written, node, node.lives)
+        self.after(disk.free_us - self.now_us, self._on_write_done, node, node.lives)
 
-    def _disk_us(self, draw: random.Random) -> int:
+    def _disk_us(self, rng: random.Random) -> int:
         """Return a random duration for one disk write, including an occasional stall."""
-        delay_us = between(draw, *DISK_US)
-        if draw.random() < self.faults.fsync_stall:
+        delay_us = between(rng, *DISK_US)
+        if rng.random() < self.faults.fsync_stall:
             self.counts["fsync stall"] += 1
-            delay_us += between(draw, 1, self.faults.fsync_stall_ms_max) * 1000
+            delay_us += between(rng, 1, self.faults.fsync_stall_ms_max) * 1000
         return delay_us
 
-    def _written(self, node: SimulatedNode, run: int) -> None:
+    def _on_write_done(self, node: SimulatedNode, run_number: int) -> None:
         """Complete the oldest pending write and notify the process as soon as it runs."""
         disk = node.disk
-        if node.lives != run or not disk.under_way:
+        if node.lives != run_number or not disk.under_way:
             return
         if disk.fails(self.now_us):
             self._fail_write(node)
@@ -336,46 +336,50 @@ class SimulatedCluster(SimulatedWorld):
         disk.write(write, self.now_us)
         if write.records:
             self.checker.on_durable_promise(node.name, node.durable_promise)
-        self._persisted(node, run, serial)
+        self._persisted(node, run_number, serial)
 
     def _fail_write(self, node: SimulatedNode) -> None:
         """End the process after a failed write, which may or may not have reached the disk."""
-        reached = 0 if self.now_us < node.disk.failing_until_us else self.between(0, 1)
-        self._end(node, node.disk.reached_when_failed(reached))
+        surviving_writes = 0 if self.now_us < node.disk.failing_until_us else self.between(0, 1)
+        self._end(node, node.disk.reached_when_failed(surviving_writes))
         self.note(f"{node.name}'s disk fails a write: its process ends")
 
-    def _persisted(self, node: SimulatedNode, run: int, serial: int) -> None:
-        if node.lives != run:
+    def _persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
+        if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._persisted, node, run, serial)
+            self._postpone(node, self._persisted, node, run_number, serial)
             return
         self._carry_out(node, node.replica.persisted(serial, self.clock(node.name)))
 
     # -- other effects
 
-    def _publish(self, node: SimulatedNode, publish: PublishFrame) -> None:
+    def _publish(self, node: SimulatedNode, effect: PublishFrame) -> None:
         assert node.replica is not None
-        frame = publish.frame
-        batch = next(recent for recent in reversed(node.replica.node.chain.recent) if recent.data is frame.batch)
+        frame = effect.frame
+        batch = next(
+            recent_batch
+            for recent_batch in reversed(node.replica.node.chain.recent)
+            if recent_batch.data is frame.batch
+        )
         self.checker.on_batch(batch, self.read_us(node.name))
         self._send_to_servers(node, frame)
 
-    def _emit(self, node: SimulatedNode, emit: EmitBeacon) -> None:
-        self._send_to_servers(node, emit.beacon)
+    def _emit(self, node: SimulatedNode, effect: EmitBeacon) -> None:
+        self._send_to_servers(node, effect.beacon)
 
     def _send_to_servers(self, node: SimulatedNode, message: Message) -> None:
         for name in self.nodes:
             if name != node.name:
                 self.send(node.name, name, self._deliver, message, node.name)
 
-    def _tell(self, node: SimulatedNode, tell: SendMessage) -> None:
-        if type(tell.message) is Batches:
-            self.checker.on_repair(tell.node, tell.message.after_seq)
-        if tell.node == WITNESS:
-            self.send(node.name, WITNESS, self._ask_witness, tell.message)
+    def _tell(self, node: SimulatedNode, effect: SendMessage) -> None:
+        if type(effect.message) is Batches:
+            self.checker.on_repair(effect.node, effect.message.after_seq)
+        if effect.node == WITNESS:
+            self.send(node.name, WITNESS, self._ask_witness, effect.message)
         else:
-            self.send(node.name, tell.node, self._deliver, tell.message, node.name)
+            self.send(node.name, effect.node, self._deliver, effect.message, node.name)
 
     def _committed(self, node: SimulatedNode, committed: Committed) -> None:
         self.checker.on_committed(node.name, committed.batches)
@@ -440,9 +444,11 @@ class SimulatedCluster(SimulatedWorld):
             self.rebuilding.on_commit([other.disk for other in self.nodes.values()], effect.batch)
         reported_batch = effect.batch or replica.node.chain.batch_at(replica.node.commit_seq)
         if reported_batch is not None:
-            needed = len(register.in_sync) if effect.batch is not None else 1
-            holders = sum(n.disk.held(reported_batch, n.member not in node.heard) for n in self.nodes.values())
-            self.checker.on_copies(node.name, effect.copies, needed, holders)
+            copies_required = len(register.in_sync) if effect.batch is not None else 1
+            holders = sum(
+                server.disk.held(reported_batch, server.member not in node.heard) for server in self.nodes.values()
+            )
+            self.checker.on_copies(node.name, effect.copies, copies_required, holders)
         for _, _, seq in effect.answers:
             hash_: bytes | None = None
             if effect.batch is not None:
@@ -458,10 +464,10 @@ class SimulatedCluster(SimulatedWorld):
         for waiter, answer, seq in effect.answers:
             self.send(node.name, "client", self._receive, waiter, answer, node.name, seq)
 
-    def _end(self, node: SimulatedNode, kept: int) -> None:
+    def _end(self, node: SimulatedNode, surviving_writes: int) -> None:
         if node.replica is not None:
             self.checker.on_process_end(node.name, node.replica)
-        node.disk.lose_power(kept)
+        node.disk.lose_power(surviving_writes)
         self._clock_of(node.name).reboot(self.now_us)
         if node.disk.forgot:
             self.checker.forget_promise(node.name)
@@ -484,10 +490,15 @@ class SimulatedCluster(SimulatedWorld):
     def settled(self) -> bool:
         """Return whether the cluster is in sync and idle, with equal logs that are fully committed and applied."""
         replicas = [node.replica for node in self.nodes.values()]
-        running = [replica.node for replica in replicas if replica is not None]
-        ends = {(node.chain.head, node.commit_seq, node.fold.seq) for node in running}
-        busy = any(replica is None or replica.node.writing for replica in replicas)
-        return self.in_sync() and not busy and len(ends) == 1 and all(head.seq == c == f for head, c, f in ends)
+        data_nodes = [replica.node for replica in replicas if replica is not None]
+        positions = {(node.chain.head, node.commit_seq, node.fold.seq) for node in data_nodes}
+        is_busy = any(replica is None or replica.node.writing for replica in replicas)
+        return (
+            self.in_sync()
+            and not is_busy
+            and len(positions) == 1
+            and all(head.seq == commit_seq == applied_seq for head, commit_seq, applied_seq in positions)
+        )
 
     def logs(self) -> dict[str, EventLog]:
         """Return every node's log, by node name."""

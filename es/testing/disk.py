@@ -17,16 +17,16 @@ class CorruptibleLog(MemoryLog):
 
     def copy(self) -> CorruptibleLog:
         """Return an independent copy of the log."""
-        other = CorruptibleLog(self.identity)
-        other._durable = self._durable
-        other._batches = list(self._batches)
-        other._bytes_used = self._bytes_used
-        return other
+        duplicate = CorruptibleLog(self.identity)
+        duplicate._durable = self._durable
+        duplicate._batches = list(self._batches)
+        duplicate._bytes_used = self._bytes_used
+        return duplicate
 
     def holds(self, batch: Batch) -> bool:
         """Return whether the log contains exactly this batch."""
-        stored = self.batch_at(batch.last_seq)
-        return stored is not None and stored.hash == batch.hash
+        stored_batch = self.batch_at(batch.last_seq)
+        return stored_batch is not None and stored_batch.hash == batch.hash
 
     def flip_bit(self, draw: random.Random) -> bool:
         """Flip one random bit in a stored batch. Return False if the log is empty."""
@@ -41,13 +41,13 @@ class CorruptibleLog(MemoryLog):
     def damage(self) -> str | None:
         """Verify the stored bytes as `es.log.verify` does, and return the first problem or None."""
         head = EMPTY
-        for stored in self._batches:
+        for stored_batch in self._batches:
             try:
-                batch = decode_batch(stored.data)
+                batch = decode_batch(stored_batch.data)
             except RemoteProtocolError as error:
                 return f"after seq {head.seq}: {error}"
-            if (broken := broken_link(head, batch)) or not is_canonical(batch):
-                return broken or f"the batch at seq {batch.first_seq} is not encoded canonically"
+            if (link_error := broken_link(head, batch)) or not is_canonical(batch):
+                return link_error or f"the batch at seq {batch.first_seq} is not encoded canonically"
             head = head_of(batch)
         return None if head == self.head() else f"the chain does not end at seq {self.head().seq}"
 
@@ -123,9 +123,9 @@ class SimulatedDisk:
 
     def fails(self, now_us: int) -> bool:
         """Return whether the write now completing fails, consuming a one-time failure."""
-        failing = self.fails_next or now_us < self.failing_until_us
+        is_failing = self.fails_next or now_us < self.failing_until_us
         self.fails_next = False
-        return failing
+        return is_failing
 
     def is_well(self, now_us: int) -> bool:
         """Return whether the disk is idle and no write failure is scheduled."""
@@ -138,12 +138,12 @@ class SimulatedDisk:
 
     def lose_power(self, kept: int) -> None:
         """Simulate a power loss that keeps only the first `kept` of the writes that are not yet really durable."""
-        at_risk = [*self._cached, *(write for _, write in self.under_way)]
+        unflushed_writes = [*self._cached, *(write for _, write in self.under_way)]
         if self._flushed is not None:
             if kept < len(self._cached):
                 self.forgotten = self.log
             self.log = self._flushed
-        for write in at_risk[:kept]:
+        for write in unflushed_writes[:kept]:
             self.log.write(write)
         self._lies_until_us, self._flushed, self._cached = 0, None, []
         self.under_way.clear()

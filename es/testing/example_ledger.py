@@ -47,9 +47,9 @@ class Ledger:
             return ReadResult(self.total)
         if not 0 <= command.amount <= CREDIT_MAX:
             return Refused("amount out of range")
-        known = self.credited.get(command.request_id)
-        if known is not None:
-            seq, total = known
+        earlier_result = self.credited.get(command.request_id)
+        if earlier_result is not None:
+            seq, total = earlier_result
             return ReadResult(Credited(command.request_id, total), seq)
         event = Event("Credited", 1, "client", command.request_id, (command.amount,))
         return Accepted((event,), Credited(command.request_id, self.total + command.amount))

@@ -74,13 +74,13 @@ class FaultInjector:
         self.faults: Counter[str] = Counter()
         self.pairs: Counter[tuple[str, str]] = Counter()
         self._random = random.Random(f"faults {seed}")
-        self._draw = self._random
+        self._fault_random = self._random
         self._number = 0
         self._quiet_until_us = 0
         self._leaves_until_us = 0
         self._recent: list[tuple[str, int]] = []
         self._kinds = [kind for kind, weight in profile.weights for _ in range(weight)]
-        self._strikes: dict[str, Callable[[], int | None]] = {
+        self._injectors: dict[str, Callable[[], int | None]] = {
             "crash": self._crash,
             "power cut": self._power_cut,
             "crash in takeover": self._crash_in_takeover,
@@ -95,50 +95,50 @@ class FaultInjector:
             "damage": self._damage,
             "lying disk": self._lying_disk,
             "pause in a turn": self._pause_in_a_turn,
-            "lost lease": self._lost_lease,
+            "lost lease": self._lose_lease,
             "one stays down": self._one_stays_down,
             "witness pause": self._witness_pause,
             SWITCHOVER: self._switchover,
             ORDERLY_END: self._orderly_end,
         }
-        self._plan()
-        self._leaving = random.Random(f"leaving {seed}")
+        self._schedule_fault()
+        self._handover_random = random.Random(f"leaving {seed}")
         if profile.leave_every_ms:
-            self._plan_leaving()
+            self._schedule_handover()
 
     @property
     def due(self) -> int:
         """The number of faults so far: those injected plus those skipped because they are listed in `without`."""
         return len(self.struck) + self.left_out
 
-    def _plan(self) -> None:
+    def _schedule_fault(self) -> None:
         mean_ms = self.profile.fault_every_ms * (1 + self.cluster.now_us // CALMING_US)
-        self.cluster.after(self._random.randint(mean_ms // 4, 2 * mean_ms) * 1000, self._strike)
+        self.cluster.after(self._random.randint(mean_ms // 4, 2 * mean_ms) * 1000, self._inject_next_fault)
 
-    def _strike(self) -> None:
+    def _inject_next_fault(self) -> None:
         if not self.stopped:
-            self._plan()
+            self._schedule_fault()
             self._inject(self._random.choice(self._kinds), self._random)
 
-    def _plan_leaving(self) -> None:
+    def _schedule_handover(self) -> None:
         """Schedule the next switchover or shutdown. These are not faults, but may overlap with any fault."""
         every_ms = self.profile.leave_every_ms
-        self.cluster.after(self._leaving.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_leaving)
+        self.cluster.after(self._handover_random.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_handover)
 
-    def _inject_leaving(self) -> None:
+    def _inject_handover(self) -> None:
         if not self.stopped:
-            self._plan_leaving()
-            self._inject(self._leaving.choice(LEAVING_KINDS), self._leaving)
+            self._schedule_handover()
+            self._inject(self._handover_random.choice(LEAVING_KINDS), self._handover_random)
 
     def _inject(self, kind: str, generator: random.Random) -> None:
-        self._draw = random.Random(generator.getrandbits(64))
+        self._fault_random = random.Random(generator.getrandbits(64))
         self._number += 1
         if self._number in self.without:
             self.left_out += 1
             return
         if self.cluster.now_us < self._quiet_until_us:
             return
-        effect_us = self._strikes[kind]()
+        effect_us = self._injectors[kind]()
         if effect_us is not None:
             self.cluster.note(f"that was fault {self._number}: {kind}")
             self.struck.append(self._number)
@@ -147,39 +147,43 @@ class FaultInjector:
     def _count(self, kind: str, effect_us: int) -> None:
         now_us = self.cluster.now_us
         self.faults[kind] += 1
-        self._recent = [(earlier, until_us) for earlier, until_us in self._recent if until_us >= now_us]
-        self.pairs.update((earlier, kind) for earlier, _ in self._recent)
+        self._recent = [(earlier_kind, until_us) for earlier_kind, until_us in self._recent if until_us >= now_us]
+        self.pairs.update((earlier_kind, kind) for earlier_kind, _ in self._recent)
         self._recent.append((kind, now_us + effect_us + AFTERMATH_US))
 
-    def _us(self, max_ms: int) -> int:
-        return self._draw.randint(10, max_ms) * 1000
+    def _random_us(self, max_ms: int) -> int:
+        return self._fault_random.randint(10, max_ms) * 1000
 
-    def _node(self) -> str:
+    def _pick_node(self) -> str:
         """Pick a random node, with a bias toward the current primary."""
-        active = self.cluster.active()
-        return active[0] if active and self._draw.random() < 0.6 else self._draw.choice(sorted(self.cluster.nodes))
+        primaries = self.cluster.active()
+        return (
+            primaries[0]
+            if primaries and self._fault_random.random() < 0.6
+            else self._fault_random.choice(sorted(self.cluster.nodes))
+        )
 
     # -- fault kinds: each injects its fault and returns the duration in µs, or None if it does not apply now
 
     def _crash(self) -> int | None:
-        name = self._node()
-        return self._down(name, self._down_us()) if self.cluster.nodes[name].replica is not None else None
+        name = self._pick_node()
+        return self._crash_and_restart(name, self._down_us()) if self.cluster.nodes[name].replica is not None else None
 
-    def _down(self, name: str, down_us: int) -> int:
+    def _crash_and_restart(self, name: str, down_us: int) -> int:
         self.cluster.crash(name)
         self.cluster.after(down_us, self.cluster.restart, name)
         return down_us
 
     def _down_us(self) -> int:
-        return self._us(self.profile.down_ms_max)
+        return self._random_us(self.profile.down_ms_max)
 
     def _crash_in_takeover(self) -> int | None:
         """Take the primary down for long enough to fail over, and crash its successor during the promotion."""
-        cluster, active = self.cluster, self.cluster.active()
-        if not active:
+        cluster, primaries = self.cluster, self.cluster.active()
+        if not primaries:
             return None
-        down_us = self._down(active[0], 3 * cluster.timing.grace_us + self._down_us())
-        (successor,) = cluster.nodes.keys() - {active[0]}
+        down_us = self._crash_and_restart(primaries[0], 3 * cluster.timing.grace_us + self._down_us())
+        (successor,) = cluster.nodes.keys() - {primaries[0]}
         self._crash_promoting(successor, self._down_us(), cluster.now_us + down_us)
         return down_us
 
@@ -188,83 +192,85 @@ class FaultInjector:
         if self.stopped or replica is None or self.cluster.now_us >= until_us:
             return
         if replica.role in PROMOTING:
-            self._down(successor, down_us)
+            self._crash_and_restart(successor, down_us)
         else:
             self.cluster.after(LOOK_EVERY_US, self._crash_promoting, successor, down_us, until_us)
 
     def _power_cut(self) -> int | None:
         """Crash both servers at the same instant and restart them in random order."""
-        running = [name for name, node in self.cluster.nodes.items() if node.replica is not None]
-        return max(self._down(name, self._down_us()) for name in running) if running else None
+        running_nodes = [name for name, node in self.cluster.nodes.items() if node.replica is not None]
+        return max(self._crash_and_restart(name, self._down_us()) for name in running_nodes) if running_nodes else None
 
     def _wipe(self) -> int | None:
         cluster = self.cluster
-        outside = [name for name, node in cluster.nodes.items() if node.member not in cluster.register.in_sync]
-        if not outside or cluster.nodes[outside[0]].replica is None:
+        out_of_sync_nodes = [
+            name for name, node in cluster.nodes.items() if node.member not in cluster.register.in_sync
+        ]
+        if not out_of_sync_nodes or cluster.nodes[out_of_sync_nodes[0]].replica is None:
             return None
-        down_us = self._down(outside[0], self._down_us())
-        cluster.wipe(outside[0])
+        down_us = self._crash_and_restart(out_of_sync_nodes[0], self._down_us())
+        cluster.wipe(out_of_sync_nodes[0])
         return down_us
 
     def _pause(self) -> int | None:
-        duration_us = self._us(self.profile.pause_ms_max)
-        self.cluster.pause(self._node(), duration_us)
+        duration_us = self._random_us(self.profile.pause_ms_max)
+        self.cluster.pause(self._pick_node(), duration_us)
         return duration_us
 
     def _pause_in_a_turn(self) -> int | None:
         """Freeze a process between reading its clock and draining its input."""
-        duration_us = self._us(self.profile.pause_ms_max)
-        ready = self._draw.sample(SOURCES, self._draw.randint(1, len(SOURCES)))
-        self.cluster.freeze(self._node(), duration_us, ready)
+        duration_us = self._random_us(self.profile.pause_ms_max)
+        ready_sources = self._fault_random.sample(SOURCES, self._fault_random.randint(1, len(SOURCES)))
+        self.cluster.freeze(self._pick_node(), duration_us, ready_sources)
         return duration_us
 
     def _witness_pause(self) -> int | None:
         """Pause the witness, which keeps its state and replies late."""
-        duration_us = self._us(self.profile.pause_ms_max)
+        duration_us = self._random_us(self.profile.pause_ms_max)
         self.cluster.pause_witness(duration_us)
         return duration_us
 
     def _cut(self) -> int | None:
-        first, second = self._draw.sample(["a", "b", WITNESS], 2)
+        first, second = self._fault_random.sample(["a", "b", WITNESS], 2)
         return self._cut_links([(first, second), (second, first)])
 
     def _one_way_cut(self) -> int | None:
-        first, second = self._draw.sample(["a", "b", WITNESS], 2)
+        first, second = self._fault_random.sample(["a", "b", WITNESS], 2)
         return self._cut_links([(first, second)])
 
     def _isolate(self) -> int | None:
-        name = self._node()
+        name = self._pick_node()
         others = [other for other in ("a", "b", WITNESS) if other != name]
         return self._cut_links([link for other in others for link in ((name, other), (other, name))])
 
     def _cut_links(self, links: list[tuple[str, str]]) -> int:
-        duration_us = self._us(self.profile.cut_ms_max)
+        duration_us = self._random_us(self.profile.cut_ms_max)
         self.cluster.cut(links, duration_us)
         return duration_us
 
     def _witness_crash(self) -> int | None:
         down_us = self._down_us()
-        crash = self._draw.choice((self.cluster.crash_witness, self.cluster.crash_witness_saving))
+        crash = self._fault_random.choice((self.cluster.crash_witness, self.cluster.crash_witness_saving))
         crash(down_us)
         return down_us
 
     def _clock_jump(self) -> int | None:
         """Move the wall clock of one machine or of all machines."""
-        by_us = self._draw.choice((-1, 1)) * self._draw.randint(2_000, 3_600_000) * 1000
-        self.cluster.jump_clock(by_us, self._draw.choice((None, "a", "b", WITNESS)))
+        by_us = self._fault_random.choice((-1, 1)) * self._fault_random.randint(2_000, 3_600_000) * 1000
+        self.cluster.jump_clock(by_us, self._fault_random.choice((None, "a", "b", WITNESS)))
         return 0
 
     # -- switchover and graceful shutdown
 
     def _switchover(self) -> int | None:
-        active = self.cluster.active()
-        if not active:
+        primaries = self.cluster.active()
+        if not primaries:
             return None
-        self.cluster.leave(active[0])
+        self.cluster.leave(primaries[0])
         return self._handover_us()
 
     def _orderly_end(self) -> int | None:
-        name = self._node()
+        name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
             return None
         down_us = self._down_us()
@@ -280,55 +286,55 @@ class FaultInjector:
 
     # -- leases
 
-    def _lost_lease(self) -> int | None:
+    def _lose_lease(self) -> int | None:
         """Isolate the primary from everyone but readers, so that only its lease prevents stale reads (R7).
 
         Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
         next epoch and then let them through.
         """
-        cluster, active = self.cluster, self.cluster.active()
-        if len(active) != 1 or not cluster.in_sync():
+        cluster, primaries = self.cluster, self.cluster.active()
+        if len(primaries) != 1 or not cluster.in_sync():
             return None
-        name, successor = active[0], PEER[active[0]]
-        alone_us = cluster.timing.grace_us + self._us(self.profile.cut_ms_max)
-        if self._draw.random() < 0.5:
-            before_us = READ_ONLY_US + self._us(2 * cluster.timing.grace_us // 1_000)
-            readers_us = self._draw.randint(READ_ONLY_US, before_us)
-            self._cut_from_witness(name, before_us + alone_us)
-            cluster.after(before_us - readers_us, self._leave_readers, name, readers_us + alone_us)
-            cluster.after(before_us, self._cut_apart, name, alone_us)
-            return before_us + alone_us
+        name, successor = primaries[0], PEER[primaries[0]]
+        isolation_us = cluster.timing.grace_us + self._random_us(self.profile.cut_ms_max)
+        if self._fault_random.random() < 0.5:
+            before_us = READ_ONLY_US + self._random_us(2 * cluster.timing.grace_us // 1_000)
+            readers_us = self._fault_random.randint(READ_ONLY_US, before_us)
+            self._cut_from_witness(name, before_us + isolation_us)
+            cluster.after(before_us - readers_us, self._allow_only_readers, name, readers_us + isolation_us)
+            cluster.after(before_us, self._cut_from_peer, name, isolation_us)
+            return before_us + isolation_us
         patience_us = 2 * cluster.timing.grace_us
-        self._cut_from_witness(name, patience_us + alone_us)
+        self._cut_from_witness(name, patience_us + isolation_us)
         cluster.cut([(name, successor)], FOREVER_US)
-        self._leave_readers(name, patience_us + alone_us)
-        self._beacon_to_claimant(name, cluster.now_us + patience_us, alone_us)
-        return patience_us + alone_us
+        self._allow_only_readers(name, patience_us + isolation_us)
+        self._beacon_to_claimant(name, cluster.now_us + patience_us, isolation_us)
+        return patience_us + isolation_us
 
-    def _beacon_to_claimant(self, name: str, until_us: int, alone_us: int) -> None:
+    def _beacon_to_claimant(self, name: str, until_us: int, isolation_us: int) -> None:
         """Wait for the backup to attempt a takeover, let the primary's heartbeats through, then partition the two.
 
         The backup gets no replies from the witness meanwhile.
         """
         cluster, successor = self.cluster, PEER[name]
         replica = cluster.nodes[successor].replica
-        claims = replica is not None and replica.role in (Role.PROMISING, Role.CLAIMING)
-        if not self.stopped and not claims and cluster.now_us < until_us:
-            cluster.after(LOOK_EVERY_US, self._beacon_to_claimant, name, until_us, alone_us)
+        is_claiming = replica is not None and replica.role in (Role.PROMISING, Role.CLAIMING)
+        if not self.stopped and not is_claiming and cluster.now_us < until_us:
+            cluster.after(LOOK_EVERY_US, self._beacon_to_claimant, name, until_us, isolation_us)
             return
         cluster.mend([(name, successor)])
-        if claims and not self.stopped:
+        if is_claiming and not self.stopped:
             cluster.cut([(WITNESS, successor)], HEIR_DEAF_US)
-            cluster.after(HEIR_DEAF_US, self._cut_apart, name, alone_us)
+            cluster.after(HEIR_DEAF_US, self._cut_from_peer, name, isolation_us)
 
     def _cut_from_witness(self, name: str, duration_us: int) -> None:
         self.cluster.cut([(name, WITNESS), (WITNESS, name)], duration_us)
 
-    def _cut_apart(self, name: str, duration_us: int) -> None:
+    def _cut_from_peer(self, name: str, duration_us: int) -> None:
         if not self.stopped:
             self.cluster.cut([(name, PEER[name]), (PEER[name], name)], duration_us)
 
-    def _leave_readers(self, name: str, duration_us: int) -> None:
+    def _allow_only_readers(self, name: str, duration_us: int) -> None:
         if not self.stopped:
             self.cluster.leave_readers(name, duration_us)
 
@@ -337,9 +343,9 @@ class FaultInjector:
     def _one_stays_down(self) -> int | None:
         """Keep a node down for the rest of the fault phase, unless the other node could not be primary alone."""
         cluster = self.cluster
-        if not self._is_calm():
+        if not self._is_healthy():
             return None
-        name = self._node()
+        name = self._pick_node()
         cluster.retire(name)
         cluster.after(NEEDED_AFTER_US, self._bring_back_if_needed, name)
         return FOREVER_US
@@ -360,13 +366,13 @@ class FaultInjector:
 
     def _write_error(self) -> int | None:
         """Fail one write, or all writes for a while (a full disk). The process exits and is restarted repeatedly."""
-        name = self._node()
+        name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
             return None
-        lasting_us = self._draw.choice((0, self._down_us()))
-        self.cluster.fail_fsync(name, lasting_us)
-        self._supervise(name, self.cluster.now_us + lasting_us + 2 * SUPERVISED_US)
-        return lasting_us
+        duration_us = self._fault_random.choice((0, self._down_us()))
+        self.cluster.fail_fsync(name, duration_us)
+        self._supervise(name, self.cluster.now_us + duration_us + 2 * SUPERVISED_US)
+        return duration_us
 
     def _supervise(self, name: str, until_us: int) -> None:
         if self.cluster.now_us >= until_us:
@@ -377,7 +383,7 @@ class FaultInjector:
 
     def _damage(self) -> int | None:
         """Crash a node and flip a bit on its disk. It refuses to start until it is rebuilt."""
-        name = self._node()
+        name = self._pick_node()
         if self.cluster.nodes[name].replica is None or not self._is_safe_without(name):
             return None
         down_us = IN_FLIGHT_US + self._down_us()
@@ -403,8 +409,8 @@ class FaultInjector:
     def _is_safe_without(self, name: str) -> bool:
         """Return whether the other node is in sync and has an intact disk, and so holds the complete log."""
         other = self.cluster.nodes[PEER[name]]
-        sound = not (other.disk.refused or other.disk.rotten or other.disk.forgot)
-        return sound and other.member in self.cluster.register.in_sync
+        is_intact = not (other.disk.refused or other.disk.rotten or other.disk.forgot)
+        return is_intact and other.member in self.cluster.register.in_sync
 
     def _lying_disk(self) -> int | None:
         """Make a backup's disk report cached writes as durable, then cut its power.
@@ -413,17 +419,17 @@ class FaultInjector:
         This fault therefore requires a running, reachable primary, which detects the loss.
         """
         cluster = self.cluster
-        active = cluster.active()
-        if len(active) != 1 or not self._is_calm() or not self._is_following(PEER[active[0]]):
+        primaries = cluster.active()
+        if len(primaries) != 1 or not self._is_healthy() or not self._is_following(PEER[primaries[0]]):
             return None
         if cluster.now_us < self._leaves_until_us:
             return None
-        name = PEER[active[0]]
-        lie_us, down_us = self._us(LIE_MS_MAX), self._draw.randint(10, 200) * 1_000
+        name = PEER[primaries[0]]
+        lie_us, down_us = self._random_us(LIE_MS_MAX), self._fault_random.randint(10, 200) * 1_000
         self._quiet_until_us = cluster.now_us + lie_us + down_us + FOUND_US
         cluster.faults = cluster.faults.calmed(["fsync_stall"])
         cluster.lie(name, lie_us + 1)
-        cluster.after(lie_us, self._lose_cached_writes, name, self._draw.random(), down_us)
+        cluster.after(lie_us, self._lose_cached_writes, name, self._fault_random.random(), down_us)
         return lie_us + down_us
 
     def _lose_cached_writes(self, name: str, share: float, down_us: int) -> None:
@@ -431,7 +437,7 @@ class FaultInjector:
             return
         cluster = self.cluster
         primary = cluster.nodes[PEER[name]].replica
-        cluster.crash(name, keep=lambda at_risk: int(share * at_risk))
+        cluster.crash(name, keep=lambda unflushed_count: int(share * unflushed_count))
         if primary is not None and primary.active and cluster.in_sync():
             cluster.checker.counted_on[name] = primary.node.commit_seq
         cluster.after(down_us, cluster.restart, name)
@@ -452,12 +458,12 @@ class FaultInjector:
         silent_us = replica.following.silent_us(cluster.clock(name).boot_us)
         return silent_us < cluster.timing.grace_us // 2 and not cluster.swap_under_way(name)
 
-    def _is_calm(self) -> bool:
+    def _is_healthy(self) -> bool:
         """Return whether all nodes are running and in sync, with no cut links and no disk faults."""
         cluster = self.cluster
         now_us = cluster.now_us
-        settled = all(
+        are_nodes_healthy = all(
             node.replica is not None and node.paused_until_us <= now_us and node.disk.is_well(now_us)
             for node in cluster.nodes.values()
         )
-        return settled and cluster.in_sync() and not cluster.cuts and cluster.witness is not None
+        return are_nodes_healthy and cluster.in_sync() and not cluster.cuts and cluster.witness is not None

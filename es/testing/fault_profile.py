@@ -66,17 +66,17 @@ class FaultProfile:
         Varying the profile makes rare faults frequent in some schedules, which produces combinations that one average
         profile would seldom reach (swarm testing, Groce et al., ISSTA 2012).
         """
-        draw = random.Random(f"profile {seed}")
+        rng = random.Random(f"profile {seed}")
         return replace(
             DEFAULT,
-            loss=draw.choice((0.0, 0.02, 0.1)),
-            duplication=draw.choice((0.0, 0.02, 0.1)),
-            slow=draw.choice((0.0, 0.04, 0.15)),
-            fsync_stall=draw.choice((0.0, 0.004, 0.02)),
-            fault_every_ms=draw.choice((250, 500)),
-            pause_ms_max=draw.choice((700, 2_000)),
-            down_ms_max=draw.choice((100, 500, 1_500)),
-            cut_ms_max=draw.choice((700, 1_500)),
+            loss=rng.choice((0.0, 0.02, 0.1)),
+            duplication=rng.choice((0.0, 0.02, 0.1)),
+            slow=rng.choice((0.0, 0.04, 0.15)),
+            fsync_stall=rng.choice((0.0, 0.004, 0.02)),
+            fault_every_ms=rng.choice((250, 500)),
+            pause_ms_max=rng.choice((700, 2_000)),
+            down_ms_max=rng.choice((100, 500, 1_500)),
+            cut_ms_max=rng.choice((700, 1_500)),
             leave_every_ms=0 if seed % 8 != 6 else 700,  # not random: an extra draw would change existing schedules
         )
 

@@ -112,10 +112,10 @@ class FaultyCluster(SimulatedCluster):
         faults: FaultProfile,
         servers: Sequence[str] = tuple(PEER),
     ) -> None:
-        self._turns: dict[str, FrozenLoopIteration] = {}
-        self._resuming_turns: dict[str, FrozenLoopIteration] = {}
-        self._dies_saving_us: int | None = None
-        self._witness_thaws_us = 0
+        self._frozen_iterations: dict[str, FrozenLoopIteration] = {}
+        self._resuming_iterations: dict[str, FrozenLoopIteration] = {}
+        self._crash_while_saving_down_us: int | None = None
+        self._witness_resumes_us = 0
         self._retired: set[str] = set()
         self._is_healed = False
         self._read_only_until_us: dict[str, int] = {}
@@ -131,8 +131,8 @@ class FaultyCluster(SimulatedCluster):
         `keep` maps the number of unflushed writes to the number that survive. By default the number is random.
         """
         node = self.nodes[name]
-        at_risk = node.disk.at_risk
-        self._end(node, keep(at_risk) if keep is not None else self.between(0, at_risk))
+        unflushed_count = node.disk.at_risk
+        self._end(node, keep(unflushed_count) if keep is not None else self.between(0, unflushed_count))
         self.note(f"{name} crashed")
 
     def restart(self, name: str) -> None:
@@ -184,9 +184,9 @@ class FaultyCluster(SimulatedCluster):
 
     def damage(self, name: str) -> bool:
         """Flip a bit on a node's disk, to be detected at the next start. Return False if the log is empty."""
-        rotten = self.nodes[name].disk.rot(self.random)
+        is_corrupt = self.nodes[name].disk.rot(self.random)
         self.note(f"{name}'s disk has a flipped bit")
-        return rotten
+        return is_corrupt
 
     def pause(self, name: str, duration_us: int) -> None:
         """Pause a node for `duration_us`, as with SIGSTOP and SIGCONT."""
@@ -219,11 +219,11 @@ class FaultyCluster(SimulatedCluster):
         self._carry_out(node, node.replica.leave(self.clock(name), ends=ends))
         return True
 
-    def _end_if_left(self, node: SimulatedNode, run: int, down_us: int) -> None:
-        if node.replica is None or node.lives != run:
+    def _end_if_left(self, node: SimulatedNode, run_number: int, down_us: int) -> None:
+        if node.replica is None or node.lives != run_number:
             return
         if node.paused_until_us > self.now_us or not node.replica.has_left(self.clock(node.name)):
-            self.after(LOOK_EVERY_US, self._end_if_left, node, run, down_us)
+            self.after(LOOK_EVERY_US, self._end_if_left, node, run_number, down_us)
             return
         self._end(node, node.disk.at_risk)
         self.note(f"{node.name} ended")
@@ -237,17 +237,19 @@ class FaultyCluster(SimulatedCluster):
         `ready` is taken from `SOURCES` and must not be empty, because the loop would otherwise still be polling.
         """
         assert ready
-        self._turns[name] = FrozenLoopIteration(self.now_us, self.clock(name), self.now_us + duration_us, ready)
+        self._frozen_iterations[name] = FrozenLoopIteration(
+            self.now_us, self.clock(name), self.now_us + duration_us, ready
+        )
         self.pause(name, duration_us)
         self.note(f"{name} has yet to drain {', '.join(ready)}")
 
     def clock(self, process: str) -> ClockReading:
-        turn = self._resuming_turns.get(process)
-        return super().clock(process) if turn is None else turn.reading
+        iteration = self._resuming_iterations.get(process)
+        return super().clock(process) if iteration is None else iteration.reading
 
     def read_us(self, process: str) -> int:
-        turn = self._resuming_turns.get(process)
-        return super().read_us(process) if turn is None else turn.read_us
+        iteration = self._resuming_iterations.get(process)
+        return super().read_us(process) if iteration is None else iteration.read_us
 
     def run_at(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0) and arguments[:1] != (READER,):
@@ -258,57 +260,61 @@ class FaultyCluster(SimulatedCluster):
     def _deliver(self, name: str, message: Message, sender: str) -> None:
         self._drain(_SOURCE_OF.get(type(message), REPAIR), name, super()._deliver, name, message, sender)
 
-    def _persisted(self, node: SimulatedNode, run: int, serial: int) -> None:
-        self._drain(WRITER, node.name, super()._persisted, node, run, serial)
+    def _persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
+        self._drain(WRITER, node.name, super()._persisted, node, run_number, serial)
 
     def _drain(self, source: str, name: str, call: Callable[..., None], *arguments: Any) -> None:
         """Run `call`, using the clock reading from before a freeze if that still applies to `source`."""
-        turn = self._turns.get(name)
-        if turn is not None and self._is_resuming(name, turn) and turn.is_old_for(source, self.now_us):
-            self._resuming_turns[name] = turn
+        iteration = self._frozen_iterations.get(name)
+        if iteration is not None and self._is_resuming(name, iteration) and iteration.is_old_for(source, self.now_us):
+            self._resuming_iterations[name] = iteration
             call(*arguments)
-            del self._resuming_turns[name]
+            del self._resuming_iterations[name]
         else:
             self._refresh_clock(name)
             call(*arguments)
 
-    def _flush(self, node: SimulatedNode, run: int) -> None:
+    def _flush(self, node: SimulatedNode, run_number: int) -> None:
         self._refresh_clock(node.name)
-        super()._flush(node, run)
+        super()._flush(node, run_number)
 
-    def _wake(self, node: SimulatedNode, run: int) -> None:
+    def _wake(self, node: SimulatedNode, run_number: int) -> None:
         self._refresh_clock(node.name)
-        super()._wake(node, run)
+        super()._wake(node, run_number)
 
     def _refresh_clock(self, name: str) -> None:
         """Discard the clock reading from before a freeze once the process has resumed."""
-        turn = self._turns.get(name)
-        if turn is not None and turn.thaws_us <= self.now_us:
-            del self._turns[name]
+        iteration = self._frozen_iterations.get(name)
+        if iteration is not None and iteration.thaws_us <= self.now_us:
+            del self._frozen_iterations[name]
 
-    def _is_resuming(self, name: str, turn: FrozenLoopIteration) -> bool:
+    def _is_resuming(self, name: str, iteration: FrozenLoopIteration) -> bool:
         """Return whether a resumed process is still in the loop iteration in which it was frozen.
 
         Discard the record of that iteration once it is over.
         """
-        if self.now_us >= turn.thaws_us + TURN_US:
-            del self._turns[name]
+        if self.now_us >= iteration.thaws_us + TURN_US:
+            del self._frozen_iterations[name]
             return False
-        return turn.thaws_us <= self.now_us and self.nodes[name].paused_until_us == turn.thaws_us
+        return iteration.thaws_us <= self.now_us and self.nodes[name].paused_until_us == iteration.thaws_us
 
-    def _turn_of(self, name: str) -> FrozenLoopIteration | None:
+    def _frozen_iteration_of(self, name: str) -> FrozenLoopIteration | None:
         """Return the loop iteration in which the process froze, or None if it has since crashed or paused again."""
-        turn = self._turns.get(name)
-        return turn if turn is not None and self.nodes[name].paused_until_us == turn.thaws_us else None
+        iteration = self._frozen_iterations.get(name)
+        return iteration if iteration is not None and self.nodes[name].paused_until_us == iteration.thaws_us else None
 
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
-        turn = self._turn_of(node.name)
-        if node.replica is None or turn is None:
+        iteration = self._frozen_iteration_of(node.name)
+        if node.replica is None or iteration is None:
             super()._postpone(node, call, *arguments)
         else:
-            self.after(turn.thaws_us - self.now_us + self._resume_delay_us(turn, call, arguments), call, *arguments)
+            self.after(
+                iteration.thaws_us - self.now_us + self._resume_delay_us(iteration, call, arguments), call, *arguments
+            )
 
-    def _resume_delay_us(self, turn: FrozenLoopIteration, call: Callable[..., None], arguments: tuple[Any, ...]) -> int:
+    def _resume_delay_us(
+        self, iteration: FrozenLoopIteration, call: Callable[..., None], arguments: tuple[Any, ...]
+    ) -> int:
         """Return how long after a frozen process resumes `call` should run.
 
         The input sources that were ready run first, in order, then the timers and all other input.
@@ -320,37 +326,39 @@ class FaultyCluster(SimulatedCluster):
             else REQUESTS if call == self.run_at
             else _SOURCE_OF.get(type(arguments[1]), REPAIR)
         )  # fmt: skip
-        slot = turn.ready.index(source) if source in turn.ready else len(SOURCES)
+        slot = iteration.ready.index(source) if source in iteration.ready else len(SOURCES)
         return slot * SLOT_US + self.between(1, SLOT_US - 1)
 
     # -- the witness
 
     def crash_witness(self, down_us: int) -> None:
         """Crash the witness and restart it after `down_us`. A write in progress may or may not survive."""
-        if self._saving is not None and self._witness_draw.randint(0, 1):
-            self._store(self._saving.register)
-        self.witness, self._saving = None, None
+        if self._pending_register_write is not None and self._witness_random.randint(0, 1):
+            self._store(self._pending_register_write.register)
+        self.witness, self._pending_register_write = None, None
         self.note("w crashed")
         self.after(down_us, self.restart_witness)
 
     def crash_witness_saving(self, down_us: int) -> None:
         """Crash the witness during its next disk write, before it replies. The write may or may not survive."""
-        self._dies_saving_us = down_us
+        self._crash_while_saving_down_us = down_us
 
-    def _save(self, register: Register, then: Sequence[WitnessEffect]) -> PendingRegisterWrite:
-        saving = super()._save(register, then)
-        if self._dies_saving_us is not None:
-            self.after(self._witness_draw.randint(0, saving.until_us - self.now_us), self._crash_saving, saving)
-        return saving
+    def _save(self, register: Register, remaining_effects: Sequence[WitnessEffect]) -> PendingRegisterWrite:
+        pending_write = super()._save(register, remaining_effects)
+        if self._crash_while_saving_down_us is not None:
+            self.after(
+                self._witness_random.randint(0, pending_write.until_us - self.now_us), self._crash_saving, pending_write
+            )
+        return pending_write
 
-    def _crash_saving(self, saving: PendingRegisterWrite) -> None:
-        if self._saving is saving and self._dies_saving_us is not None:
-            down_us, self._dies_saving_us = self._dies_saving_us, None
+    def _crash_saving(self, pending_write: PendingRegisterWrite) -> None:
+        if self._pending_register_write is pending_write and self._crash_while_saving_down_us is not None:
+            down_us, self._crash_while_saving_down_us = self._crash_while_saving_down_us, None
             self.crash_witness(down_us)
 
     def restart_witness(self) -> None:
         """Resume the witness if it is paused, and restart it from its disk if it is down."""
-        self._witness_thaws_us = 0
+        self._witness_resumes_us = 0
         if self.witness is None:
             self._clock_of(WITNESS).reboot(self.now_us)
             self.witness = Witness(self.register, self.timing, self.clock(WITNESS).boot_us, self.nodes)
@@ -358,13 +366,13 @@ class FaultyCluster(SimulatedCluster):
 
     def pause_witness(self, duration_us: int) -> None:
         """Pause the witness for `duration_us`, as with SIGSTOP and SIGCONT. Messages to it are queued."""
-        self._witness_thaws_us = self.now_us + duration_us
+        self._witness_resumes_us = self.now_us + duration_us
         self.note(f"w paused for {duration_us // 1000} ms")
 
     def _ask_witness(self, _: str, message: Message) -> None:
-        if self.now_us < self._witness_thaws_us:
+        if self.now_us < self._witness_resumes_us:
             self.after(
-                self._witness_thaws_us - self.now_us + self.between(0, WITNESS_TURN_US), self._ask_witness, _, message
+                self._witness_resumes_us - self.now_us + self.between(0, WITNESS_TURN_US), self._ask_witness, _, message
             )
         else:
             super()._ask_witness(_, message)
@@ -380,7 +388,7 @@ class FaultyCluster(SimulatedCluster):
 
     def saves_swap_of(self, name: str) -> bool:
         """Return whether the witness has accepted a node's compare-and-swap but not yet made it durable."""
-        return self._saving is not None and self._saving.register.primary.node == name
+        return self._pending_register_write is not None and self._pending_register_write.register.primary.node == name
 
     # -- a server that only readers reach
 
@@ -415,7 +423,7 @@ class FaultyCluster(SimulatedCluster):
         self.cuts.clear()
         self._retired.clear()
         self._read_only_until_us.clear()
-        self._dies_saving_us = None
+        self._crash_while_saving_down_us = None
         self.restart_witness()
         for name in self.nodes:
             self.mend_disk(name)
@@ -427,6 +435,6 @@ class FaultyCluster(SimulatedCluster):
     def hung_us(self) -> int:
         """The time until the last disk hang or process pause ends. `heal` does not shorten them."""
         free_us = [max(node.disk.free_us, node.paused_until_us) for node in self.nodes.values()]
-        if self._saving is not None:
-            free_us.append(self._saving.until_us)
+        if self._pending_register_write is not None:
+            free_us.append(self._pending_register_write.until_us)
         return max(0, max(free_us) - self.now_us)

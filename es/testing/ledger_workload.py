@@ -53,8 +53,8 @@ class LedgerLoad(RetryingClients):
             request_id = f"{client.name}/{client.number}"
             self.floors[request_id] = self.cluster.checker.acknowledged_seq
             return Credit(request_id, self.random.randint(1, 9))
-        asked = ReadLowerBound(self.cluster.checker.acknowledged_seq, self.highest_total)
-        self.totals_asked[client.name, client.number] = asked
+        lower_bound = ReadLowerBound(self.cluster.checker.acknowledged_seq, self.highest_total)
+        self.totals_asked[client.name, client.number] = lower_bound
         return ReadTotal()
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
@@ -63,9 +63,9 @@ class LedgerLoad(RetryingClients):
         if isinstance(answer, Refusal):
             return
         if isinstance(answer, Credited):
-            known = self.credited.setdefault(answer.request_id, answer)
-            if known != answer:
-                raise InvariantViolation("I5", f"{answer.request_id} got two replies: {known}, then {answer}")
+            first_reply = self.credited.setdefault(answer.request_id, answer)
+            if first_reply != answer:
+                raise InvariantViolation("I5", f"{answer.request_id} got two replies: {first_reply}, then {answer}")
             if seq is None or seq <= self.floors[answer.request_id]:
                 raise InvariantViolation(
                     "I5", f"{answer.request_id} got seq {seq}, which does not follow all earlier acknowledged writes"
@@ -74,31 +74,34 @@ class LedgerLoad(RetryingClients):
             self._check_read(self.totals_asked[name, number], answer, node)
         self.answered(name, number, node)
 
-    def _check_read(self, asked: ReadLowerBound, total: int, node: str) -> None:
-        if total < asked.total:
-            raise InvariantViolation("I6", f"{node} returned total {total} after an earlier read saw {asked.total}")
+    def _check_read(self, lower_bound: ReadLowerBound, total: int, node: str) -> None:
+        if total < lower_bound.total:
+            raise InvariantViolation(
+                "I6", f"{node} returned total {total} after an earlier read saw {lower_bound.total}"
+            )
         self.highest_total = max(self.highest_total, total)
-        self.reads_made.append(CompletedRead(asked, total, self.cluster.checker.committed_seq))
+        self.reads_made.append(CompletedRead(lower_bound, total, self.cluster.checker.committed_seq))
 
     def check(self, cluster: SimulatedCluster) -> None:
         """Check that each acknowledged credit is logged once with the reported total (I5), and check all reads (I6)."""
         total = 0
-        found: dict[str, int] = {}
+        logged_totals: dict[str, int] = {}
         seqs, totals = [0], [0]
         for batch in cluster.nodes["a"].log.batches():
             for entry in batch.entries:
                 if entry.application == "ledger":
                     assert isinstance(entry.request_id, str)
-                    if entry.request_id in found:
+                    if entry.request_id in logged_totals:
                         raise InvariantViolation("I5", f"{entry.request_id} is in the log twice")
                     total += entry.body[0]
-                    found[entry.request_id] = total
+                    logged_totals[entry.request_id] = total
                     seqs.append(batch.first_seq + entry.offset)
                     totals.append(total)
         for request_id, answer in self.credited.items():
-            if found.get(request_id) != answer.total:
+            if logged_totals.get(request_id) != answer.total:
                 raise InvariantViolation(
-                    "I5", f"{request_id} was told total {answer.total}, but the log gives {found.get(request_id)}"
+                    "I5",
+                    f"{request_id} received total {answer.total}, but the log gives {logged_totals.get(request_id)}",
                 )
         for read in self.reads_made:
             first = bisect_right(seqs, read.asked.acknowledged_seq) - 1

@@ -88,5 +88,5 @@ def _heal(cluster: FaultyCluster) -> None:
     """Heal the cluster and check liveness: both nodes must get back in sync, and a commit must follow."""
     cluster.heal()
     cluster.run_until(cluster.in_sync, cluster.hung_us + HEALING_US, "one active server with both in sync")
-    floor = cluster.checker.committed_seq
-    cluster.run_until(lambda: cluster.checker.committed_seq > floor, COMMIT_US, "a commit after healing")
+    committed_before = cluster.checker.committed_seq
+    cluster.run_until(lambda: cluster.checker.committed_seq > committed_before, COMMIT_US, "a commit after healing")

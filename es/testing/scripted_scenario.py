@@ -172,9 +172,9 @@ class ScriptedCluster(FaultyCluster):
     def kept_of(self, kind: str) -> list[HeldMessage]:
         """Remove and return the held messages of one type, and stop holding that type."""
         self.let_pass(kind)
-        taken = [message for message in self.held if type(message.arguments[0]).__name__ == kind]
+        removed_messages = [message for message in self.held if type(message.arguments[0]).__name__ == kind]
         self.held = [message for message in self.held if type(message.arguments[0]).__name__ != kind]
-        return taken
+        return removed_messages
 
     def let_pass(self, kind: str) -> None:
         """Let new messages of one type through, but keep those that are already held back."""
@@ -189,11 +189,11 @@ class ScriptedCluster(FaultyCluster):
 
     def _ask_witness(self, _: str, message: Any) -> None:
         """Deliver a message to the witness, and trace each distinct refusal once although every retry repeats it."""
-        before = Counter(self.witness.ignored) if self.witness is not None else Counter()
+        ignored_before = Counter(self.witness.ignored) if self.witness is not None else Counter()
         super()._ask_witness(_, message)
         if self.witness is None or not isinstance(message, Prevote | CompareAndSwap):
             return
-        for reason in self.witness.ignored - before:
+        for reason in self.witness.ignored - ignored_before:
             refusal = f"w refuses {message.member.node} in epoch {message.epoch}: {reason}"
             if refusal not in self.refusals:
                 self.refusals.add(refusal)
@@ -203,24 +203,24 @@ class ScriptedCluster(FaultyCluster):
         """Deliver a forged `Outdated` or `Beacon` message, as an attacker with the sender's key could."""
         member = self.nodes[sender].member
         register = Register(CLUSTER_ID, epoch, member, members(member), 1)
-        forged: dict[str, Message] = {
+        forged_messages: dict[str, Message] = {
             "Outdated": Outdated(CLUSTER_ID, epoch),
             "Beacon": Beacon(register, 0, GENESIS_HASH, 0, 0, self.now_us),
         }
-        self._deliver(receiver, forged[kind], sender)
+        self._deliver(receiver, forged_messages[kind], sender)
 
     def show_log(self, name: str, type_: str) -> None:
         """Trace the events of one type on a node's disk."""
-        found = [
+        matching_entries = [
             (batch.first_seq + entry.offset, entry)
             for batch in self.nodes[name].log.batches()
             for entry in batch.entries
             if entry.type == type_
         ]
-        for seq, entry in found:
-            asked = f" {entry.request_id!r}" if entry.request_id else ""
-            self.note(f"{name} logged {type_}{asked} {tuple(entry.body)} at seq {seq}")
-        if not found:
+        for seq, entry in matching_entries:
+            request_text = f" {entry.request_id!r}" if entry.request_id else ""
+            self.note(f"{name} logged {type_}{request_text} {tuple(entry.body)} at seq {seq}")
+        if not matching_entries:
             self.note(f"{name} logged no {type_}")
 
     def show_why(self, name: str) -> None:
@@ -280,14 +280,14 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
     match words:
         case ["run", ms]:
             cluster.run_for(int(ms) * 1_000)
-        case [*asked, "at", node] if cluster.client.ask(asked, node):
+        case [*command_words, "at", node] if cluster.client.ask(command_words, node):
             pass
         case ["crash", "w"]:
             cluster.crash_witness(FOREVER_US)
         case ["crash", node]:
             cluster.crash(node, keep=lambda _: 0)
         case ["crash", node, "keep", number]:
-            cluster.crash(node, keep=lambda under_way: min(under_way, int(number)))
+            cluster.crash(node, keep=lambda unflushed_count: min(unflushed_count, int(number)))
         case ["restart", "w"]:
             cluster.restart_witness()
         case ["restart", node]:
@@ -302,8 +302,8 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.pause_witness(int(ms) * 1_000)
         case ["pause", node, ms]:
             cluster.pause(node, int(ms) * 1_000)
-        case ["freeze", node, ms, *ready] if ready and {*ready} <= {*SOURCES}:
-            cluster.freeze(node, int(ms) * 1_000, ready)
+        case ["freeze", node, ms, *ready_sources] if ready_sources and {*ready_sources} <= {*SOURCES}:
+            cluster.freeze(node, int(ms) * 1_000, ready_sources)
         case ["await", node, ms]:
             cluster.run_until(lambda: node in cluster.active(), int(ms) * 1_000, f"{node} serves")
         case ["stall", node, ms]:

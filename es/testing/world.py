@@ -31,11 +31,11 @@ class SimulatedClock:
     `WALL_SKEW_US_MAX`.
     """
 
-    __slots__ = ("_boot_offset_us", "_draw", "_read_at_us", "_reading", "_wall_offset_us")
+    __slots__ = ("_boot_offset_us", "_random", "_read_at_us", "_reading", "_wall_offset_us")
 
     def __init__(self, seed: int, machine: str, skewed: bool) -> None:
-        self._draw = random.Random(f"clock {seed} {machine}")
-        skew_us = self._draw.randint(-WALL_SKEW_US_MAX, WALL_SKEW_US_MAX)
+        self._random = random.Random(f"clock {seed} {machine}")
+        skew_us = self._random.randint(-WALL_SKEW_US_MAX, WALL_SKEW_US_MAX)
         self._wall_offset_us = WALL_START_US + (skew_us if skewed else 0)
         self._boot_offset_us = 0
         self._read_at_us = NEVER_US
@@ -56,7 +56,7 @@ class SimulatedClock:
 
     def reboot(self, now_us: int) -> None:
         """Reset the boot clock to a new random uptime."""
-        booted_us = self._draw.randrange(10 ** self._draw.randint(1, BOOTED_US_MAX_LOG10))
+        booted_us = self._random.randrange(10 ** self._random.randint(1, BOOTED_US_MAX_LOG10))
         self._boot_offset_us = booted_us - now_us
         self._read_at_us = NEVER_US
 
@@ -127,8 +127,8 @@ class SimulatedWorld:
         clocks = self._clocks.values() if name is None else [self._clock_of(name)]
         for clock in clocks:
             clock.jump(by_us)
-        whose = "wall clock" if name is None else f"{name}'s wall clock"
-        self.note(f"{whose} moved by {by_us // 1000} ms")
+        clock_name = "wall clock" if name is None else f"{name}'s wall clock"
+        self.note(f"{clock_name} moved by {by_us // 1000} ms")
 
     def note(self, what: str) -> None:
         """Append a line to the trace, if tracing is enabled."""
@@ -146,17 +146,17 @@ class SimulatedWorld:
         if self.cuts and (sender, receiver) in self.cuts:
             self.counts["cut off"] += 1
             return
-        draw, faults = self.random.random, self.faults
-        if draw() < faults.loss:
+        next_random, faults = self.random.random, self.faults
+        if next_random() < faults.loss:
             self.counts["lost"] += 1
             return
         low_us, high_us = LINK_US
-        delay_us = low_us + int(draw() * (high_us - low_us + 1))
-        if draw() < faults.slow:
+        delay_us = low_us + int(next_random() * (high_us - low_us + 1))
+        if next_random() < faults.slow:
             delay_us += self.between(1, faults.slow_ms_max) * 1000
         self._order += 1
         heappush(self._events, (self.now_us + delay_us, self._order, deliver, (receiver, *arguments)))
-        if draw() < faults.duplication:
+        if next_random() < faults.duplication:
             self.counts["duplicated"] += 1
             self.after(delay_us + self.between(0, 50_000), deliver, receiver, *arguments)
 

@@ -42,7 +42,12 @@ def test_servers_restore_batches_that_the_engine_lost(seed: int) -> None:
         pytest.param(run, 14, ExternalLogPrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
         pytest.param(run, 3, ExternalLogPrimary, "required", REQUIRES_ONLY_ITSELF, id="commits without the engine"),
         pytest.param(
-            run_forgetful, 1, ExternalLogBackup, "_put_back", lambda reading, end_seq: None, id="nothing is put back"
+            run_forgetful,
+            1,
+            ExternalLogBackup,
+            "_restore_lost_batches",
+            lambda reading, end_seq: None,
+            id="nothing is put back",
         ),
         pytest.param(
             run_forgetful,

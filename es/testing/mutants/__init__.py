@@ -43,20 +43,20 @@ class Mutant(NamedTuple):
 def applied(mutant: Mutant | None) -> Iterator[None]:
     """Apply a mutant for the duration of the block; None applies nothing. Use only one at a time per process."""
     changes = mutant.changes if mutant is not None else ()
-    before = [(owner, name, owner.__dict__[name]) for owner, name, _ in changes]
+    originals = [(owner, name, owner.__dict__[name]) for owner, name, _ in changes]
     try:
         for owner, name, replacement in changes:
             setattr(owner, name, replacement)
         yield
     finally:
-        for owner, name, original in before:
+        for owner, name, original in originals:
             setattr(owner, name, original)
 
 
 # -- leader election
 
-_learn = Replica._learn
-_seek = Replica._seek
+_on_register = Replica._on_register
+_try_promotion = Replica._try_promotion
 _on_granted = Replica._on_granted
 _node_init = DataNode.__init__
 
@@ -70,16 +70,16 @@ def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
 def _seek_alone(self: Replica, now: ClockReading) -> None:
     node, following = self.node, self.following
     if following is None or following.primary is None or following.silent_us(now.boot_us) < node.timing.grace_us:
-        _seek(self, now)
+        _try_promotion(self, now)
         return
     self.role = Role.CLAIMING
-    self._learn(_own_register(node, [node.me]), now)
+    self._on_register(_own_register(node, [node.me]), now)
 
 
 def _seek_resuming(self: Replica, now: ClockReading) -> None:
     node = self.node
     if node.register is None or node.register.primary != node.me or self.following is None:
-        _seek(self, now)
+        _try_promotion(self, now)
     elif node.fold_up_to(node.chain.head.seq):
         self.role, self.following = Role.OPENING, None
         node.out.append(RoleChanged(Role.FOLLOWING, Role.OPENING, node.epoch, "it led before"))
@@ -88,9 +88,9 @@ def _seek_resuming(self: Replica, now: ClockReading) -> None:
 
 def _seek_from_outside(self: Replica, now: ClockReading) -> None:
     node, following = self.node, self.following
-    outside = node.register is not None and node.me not in node.register.in_sync
-    if not outside or following is None or self.role is not Role.FOLLOWING:
-        _seek(self, now)
+    is_out_of_sync = node.register is not None and node.me not in node.register.in_sync
+    if not is_out_of_sync or following is None or self.role is not Role.FOLLOWING:
+        _try_promotion(self, now)
     elif following.silent_us(now.boot_us) >= node.timing.grace_us:
         node.tell_witness(Prevote(node.cluster_id, node.epoch, node.me))
 
@@ -112,15 +112,13 @@ def _swap_without_compare(self: Witness, swap: CompareAndSwap, register: Registe
     return _compare_and_swap(self, any_epoch, register._replace(primary=swap.member, in_sync=swap.in_sync), now_us)
 
 
-def _swap_at_any_age(
-    self: Witness, swap: CompareAndSwap, register: Register, now_us: int
-) -> list[WitnessEffect]:
+def _swap_at_any_age(self: Witness, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
     return _compare_and_swap(self, swap._replace(said_us=now_us), register, now_us)
 
 
 def _trust_hint(self: Replica, epoch: int, now: ClockReading) -> None:
     if self.node.register is not None:
-        self._learn(self.node.register._replace(epoch=epoch), now)
+        self._on_register(self.node.register._replace(epoch=epoch), now)
 
 
 def _trust_any_sender(self: Replica, sender: str, now: ClockReading) -> bool:  # noqa: ARG001 - patched signature
@@ -129,9 +127,15 @@ def _trust_any_sender(self: Replica, sender: str, now: ClockReading) -> bool:  #
 
 def _claim_before_promise(self: Replica, granted: Granted, now: ClockReading) -> None:
     following = self.following
-    fits = granted.member == self.node.me and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING
-    if following is not None and fits and following.silent_us(now.boot_us) >= self.node.timing.grace_us:
-        self._cause, self._silence_us, self._promoting_us = "failover", following.silent_us(now.boot_us), now.boot_us
+    is_for_this_claim = (
+        granted.member == self.node.me and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING
+    )
+    if following is not None and is_for_this_claim and following.silent_us(now.boot_us) >= self.node.timing.grace_us:
+        self._cause, self._silence_us, self._promotion_started_us = (
+            "failover",
+            following.silent_us(now.boot_us),
+            now.boot_us,
+        )
         self._claim("the witness granted again what was promised before", now)
 
 
@@ -155,11 +159,11 @@ _commit_to = DataNode.commit_to
 
 
 def _answer_when_durable(self: PrimaryRole, now: ClockReading) -> None:
-    for flight in self.flights:
-        if flight.batch.last_seq <= self.node.chain.durable.seq and flight.answers:
-            self.node.out.append(SendAnswers(flight.batch, 1, flight.answers))
-            self._waiting -= len(flight.answers)
-            flight.answers = []
+    for in_flight in self.flights:
+        if in_flight.batch.last_seq <= self.node.chain.durable.seq and in_flight.answers:
+            self.node.out.append(SendAnswers(in_flight.batch, 1, in_flight.answers))
+            self._waiting -= len(in_flight.answers)
+            in_flight.answers = []
     _advance(self, now)
 
 
@@ -174,11 +178,11 @@ def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
 
 
 def _answer_reads_at_once(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
-    refused = _submit(self, waiter, application, command, now)
+    refusal = _submit(self, waiter, application, command, now)
     if self.reads and self.reads[-1].answer.waiter is waiter:
         self._waiting -= 1
         self.node.out.append(SendAnswers(None, 1, [self.reads.pop().answer]))
-    return refused
+    return refusal
 
 
 def _read_without_lease(self: PrimaryRole, now_us: int) -> bool:  # noqa: ARG001 - patched signature
@@ -191,16 +195,16 @@ def _open_at_once(self: PrimaryRole, *arguments: Any) -> None:
 
 
 def _read_before_opening(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
-    refused = _submit(self, waiter, application, command, now)
+    refusal = _submit(self, waiter, application, command, now)
     if self.node.commit_seq < self._opening_seq:
         for read in self.reads:
             read.needs_seq = min(read.needs_seq, self.node.commit_seq)
-    return refused
+    return refusal
 
 
 def _go_alone(self: PrimaryRole, now_us: int) -> None:
-    late = [member for member in self.required if member != self.node.me and self._late(member, now_us)]
-    if not late:
+    late_members = [member for member in self.required if member != self.node.me and self._is_late(member, now_us)]
+    if not late_members:
         _change_in_sync(self, now_us)
         return
     self.on_register(_own_register(self.node, [self.node.me]), ClockReading(now_us, now_us + self.clock.wall_offset_us))
@@ -226,8 +230,8 @@ def _always_caught_up(self: PrimaryRole, member: Member) -> bool:  # noqa: ARG00
 
 def _required_without_pending(self: PrimaryRole) -> set[Member]:
     assert self.node.register is not None
-    growing = {self.pending} if self.__dict__.get("growing") and self.pending is not None else set()
-    return {*self.node.register.in_sync, *growing}
+    joining_members = {self.pending} if self.__dict__.get("growing") and self.pending is not None else set()
+    return {*self.node.register.in_sync, *joining_members}
 
 
 def _change_in_sync_growing(self: PrimaryRole, now_us: int) -> None:
@@ -237,31 +241,31 @@ def _change_in_sync_growing(self: PrimaryRole, now_us: int) -> None:
 
 
 def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
-    if self.pending is not None and self._late(self.pending, now_us):
+    if self.pending is not None and self._is_late(self.pending, now_us):
         self.pending = None
     _change_in_sync(self, now_us)
 
 
 def _learn_and_remember(self: Replica, register: Register, now: ClockReading) -> None:
-    before = self.leading
-    _learn(self, register, now)
-    if before is not None and self.leading is None:
-        answers = [answer for flight in before.flights for answer in flight.answers]
+    old_primary = self.leading
+    _on_register(self, register, now)
+    if old_primary is not None and self.leading is None:
+        answers = [answer for in_flight in old_primary.flights for answer in in_flight.answers]
         self.node.__dict__["stale_reads"] = [PendingRead(answer.seq or 0, answer) for answer in answers]
 
 
 def _commit_and_answer_stale(self: DataNode, seq: int) -> None:
     _commit_to(self, seq)
-    stale: list[PendingRead] = self.__dict__.get("stale_reads", [])
-    ready = [read.answer for read in stale if read.needs_seq <= seq]
-    self.__dict__["stale_reads"] = [read for read in stale if read.needs_seq > seq]
-    if ready:
-        self.out.append(SendAnswers(None, 1, ready))
+    stale_reads: list[PendingRead] = self.__dict__.get("stale_reads", [])
+    ready_answers = [read.answer for read in stale_reads if read.needs_seq <= seq]
+    self.__dict__["stale_reads"] = [read for read in stale_reads if read.needs_seq > seq]
+    if ready_answers:
+        self.out.append(SendAnswers(None, 1, ready_answers))
 
 
 MUTANTS: dict[str, Mutant] = {
     "self-promotion": Mutant(
-        "R5", "a backup promotes itself without asking the witness", ((Replica, "_seek", _seek_alone),)
+        "R5", "a backup promotes itself without asking the witness", ((Replica, "_try_promotion", _seek_alone),)
     ),
     "going alone without the witness": Mutant(
         "R3", "a primary drops a backup without asking the witness", ((PrimaryRole, "_change_in_sync", _go_alone),)
@@ -274,7 +278,7 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "joining early": Mutant(
         "R4", "a backup joins the in-sync set before it has caught up",
-        ((PrimaryRole, "_consider_pending", _pend_at_once), (PrimaryRole, "_caught_up", _always_caught_up)),
+        ((PrimaryRole, "_consider_pending", _pend_at_once), (PrimaryRole, "_is_caught_up", _always_caught_up)),
     ),
     "pending not required": Mutant(
         "R4", "commits do not wait for a pending backup",
@@ -293,7 +297,7 @@ MUTANTS: dict[str, Mutant] = {
     "promotion from outside in_sync": Mutant(
         "R5", "a backup that is not in sync may take over",
         (
-            (Replica, "_seek", _seek_from_outside),
+            (Replica, "_try_promotion", _seek_from_outside),
             (Witness, "_prevote", _prevote_for_anyone),
             (Witness, "_compare_and_swap", _swap_for_anyone),
         ),
@@ -306,7 +310,7 @@ MUTANTS: dict[str, Mutant] = {
         "R5", "a backup forgets its promised epoch when it restarts", ((DataNode, "promise", _promise_in_memory),)
     ),
     "resumed epoch": Mutant(
-        "R6", "a restarted primary continues its old epoch", ((Replica, "_seek", _seek_resuming),)
+        "R6", "a restarted primary continues its old epoch", ((Replica, "_try_promotion", _seek_resuming),)
     ),
     "swap of an earlier life": Mutant(
         "R6", "a restarted node mistakes a swap from its previous run for its own",
@@ -314,7 +318,7 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "stale pending reply": Mutant(
         "R6b", "requests waiting at a primary are answered after another node has led",
-        ((Replica, "_learn", _learn_and_remember), (DataNode, "commit_to", _commit_and_answer_stale)),
+        ((Replica, "_on_register", _learn_and_remember), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
         "R1", "a reply reports a copy that was never acknowledged", ((primary, "copies", _copies_on_both),)
@@ -328,15 +332,15 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "late acknowledgement of a replaced disk": Mutant(
         "R1", "an acknowledgement from a replaced disk counts as a copy",
-        ((PrimaryRole, "_hear", _keep_replaced_peer), (PrimaryRole, "_heard_beside_required", _required)),
+        ((PrimaryRole, "_progress_of", _keep_replaced_peer), (PrimaryRole, "_required_with_all_disks", _required)),
     ),
     "hint believed": Mutant(
         "R15", "a node adopts a newer epoch announced by a peer without asking the witness",
-        ((Replica, "_hint", _trust_hint),),
+        ((Replica, "_on_epoch_hint", _trust_hint),),
     ),
     "unconfirmed beacon believed": Mutant(
         "R15", "a node follows any peer that claims a newer epoch, even if the witness disagrees",
-        ((Replica, "_believes", _trust_any_sender),),
+        ((Replica, "_trusts_unconfirmed_epoch", _trust_any_sender),),
     ),
     "swap that waited": Mutant(
         "R16", "the witness accepts an old swap from a node that may no longer exist",

@@ -18,8 +18,8 @@ from es.testing.mutants import Mutant
 
 _on_beacon = BackupRole.on_beacon
 _on_mismatch = BackupRole.on_mismatch
-_count = PrimaryRole._count
-_extend = BackupRole._extend
+_record_ack = PrimaryRole._record_ack
+_append_batches = BackupRole._append_batches
 _on_fetch = PrimaryRole.on_fetch
 
 
@@ -32,8 +32,8 @@ def _follow_any_epoch(
 
 
 def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: ClockReading) -> None:
-    self._learn(beacon.register, now)
-    if (following := self._follows(beacon.register.epoch, sender)) is not None:
+    self._on_register(beacon.register, now)
+    if (following := self._backup_role_for(beacon.register.epoch, sender)) is not None:
         following.on_beacon(beacon, now.boot_us)
 
 
@@ -47,11 +47,11 @@ def _match_by_number(self: BackupRole, beacon: Beacon, now_us: int) -> None:
 
 
 def _count_by_number(self: PrimaryRole, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
-    return _count(self, member, peer, durable_seq, self.node.chain.hash_at(durable_seq) or hash_)
+    return _record_ack(self, member, peer, durable_seq, self.node.chain.hash_at(durable_seq) or hash_)
 
 
 def _take_late_mismatch(self: BackupRole, answer: Mismatch, now_us: int) -> None:
-    _on_mismatch(self, answer._replace(asked_hash=self._asked.hash), now_us)
+    _on_mismatch(self, answer._replace(asked_hash=self._fetch_position.hash), now_us)
 
 
 def _ending_at_as_logged(self: BatchChain, seq: int) -> Batch | None:
@@ -64,7 +64,7 @@ def _truncate_chain_only(self: DataNode, seq: int) -> None:
 
 
 def _acknowledge_early(self: BackupRole, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
-    _extend(self, batches, now_us, truncate_after)
+    _append_batches(self, batches, now_us, truncate_after)
     assert self.primary is not None
     node = self.node
     node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, node.chain.head.seq, node.chain.head.hash))
@@ -76,7 +76,7 @@ def _acknowledgeable_undurable(self: BackupRole) -> tuple[int, bytes]:
 
 
 def _repair_silently(self: PrimaryRole, fetch: Fetch) -> None:
-    self._once_durable.pop(fetch.member, None)
+    self._highest_acked_seq.pop(fetch.member, None)
     _on_fetch(self, fetch)
 
 
@@ -89,15 +89,18 @@ def _apply_part(self: Fold, batch: Batch) -> None:
 CHAIN_MUTANTS: dict[str, Mutant] = {
     "acknowledgement before fsync": Mutant(
         "R2", "a backup acknowledges batches before they are durable",
-        ((BackupRole, "_extend", _acknowledge_early), (BackupRole, "_acknowledgeable", _acknowledgeable_undurable)),
+        (
+            (BackupRole, "_append_batches", _acknowledge_early),
+            (BackupRole, "_acknowledgeable_position", _acknowledgeable_undurable),
+        ),
     ),
     "no epoch fence": Mutant(
         "R2", "frames and beacons from an older epoch are accepted",
-        ((Replica, "_follows", _follow_any_epoch), (Replica, "_on_beacon", _accept_any_beacon)),
+        ((Replica, "_backup_role_for", _follow_any_epoch), (Replica, "_on_beacon", _accept_any_beacon)),
     ),
     "hash not checked": Mutant(
         "R2", "chains are compared by sequence number alone",
-        ((BackupRole, "on_beacon", _match_by_number), (PrimaryRole, "_count", _count_by_number)),
+        ((BackupRole, "on_beacon", _match_by_number), (PrimaryRole, "_record_ack", _count_by_number)),
     ),
     "forgetful disk mended": Mutant(
         "R2", "a backup that lost acknowledged batches is silently repaired and stays in sync",
@@ -105,7 +108,7 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     ),
     "acknowledgement of any epoch": Mutant(
         "R1", "acknowledgements are matched by sequence number alone, regardless of their epoch",
-        ((Replica, "_leads", _count_any_epoch), (PrimaryRole, "_count", _count_by_number)),
+        ((Replica, "_primary_role_for", _count_any_epoch), (PrimaryRole, "_record_ack", _count_by_number)),
     ),
     "late repair answer": Mutant(
         "R8", "a reply to an earlier fetch is accepted for the current one",

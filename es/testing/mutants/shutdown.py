@@ -15,8 +15,8 @@ from es.testing.mutants import Mutant
 _step = Witness.step
 
 
-def _hand_over_still_reading(self: Replica, heir: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
-    self._tell_leaving(heir)
+def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
+    self._send_leaving(successor)
     assert self.leading is not None
     self.leading.stay()
 
@@ -24,7 +24,7 @@ def _hand_over_still_reading(self: Replica, heir: str, now: ClockReading) -> Non
 def _accept_any_leaving(self: Replica, leaving: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
     if self.following is not None:
         self.following.is_left = True
-        self._seek(now)
+        self._try_promotion(now)
 
 
 def _silence_in_any_epoch(self: Witness, message: Message, now_us: int) -> list[WitnessEffect]:
@@ -35,8 +35,8 @@ def _silence_in_any_epoch(self: Witness, message: Message, now_us: int) -> list[
 
 def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
     head_seq = self.node.chain.head.seq
-    if self.leaves and self._is_quiet:
-        holders = [member.node for member, seq in self._once_durable.items() if seq >= head_seq]
+    if self.leaves and self._is_drained:
+        holders = [member.node for member, seq in self._highest_acked_seq.items() if seq >= head_seq]
         self.heir = holders[0] if holders else None
 
 
@@ -51,7 +51,7 @@ LEAVING_MUTANTS: dict[str, Mutant] = {
     ),
     "heir not asked again": Mutant(
         "R11", "the successor is chosen by acknowledgements of writes that its disk has since lost",
-        ((PrimaryRole, "_seek_heir", _successor_from_old_acks),),
+        ((PrimaryRole, "_seek_successor", _successor_from_old_acks),),
     ),
 }  # fmt: skip
 """The shutdown and handover mutants, by name."""

@@ -62,10 +62,10 @@ def _lease_from_arrival(self: PrimaryRole, ack: BeaconAck, now: ClockReading) ->
 
 
 def _lease_of(self: PrimaryRole, required: Collection[Member], now_us: int) -> bool:
-    newest = now_us - self.node.timing.lease_us
+    lease_cutoff_us = now_us - self.node.timing.lease_us
     beacons = {member: peer.beacon_us for member, peer in self.peers.items()}
-    others = [member for member in required if member != self.node.me]
-    return self.opened and all(beacons.get(member, LONG_AGO_US) > newest for member in others)
+    backups = [member for member in required if member != self.node.me]
+    return self.opened and all(beacons.get(member, LONG_AGO_US) > lease_cutoff_us for member in backups)
 
 
 def _read_without_pending(self: PrimaryRole, now_us: int) -> bool:
@@ -78,7 +78,7 @@ def _emit_in_a_stall(self: PrimaryRole, now: ClockReading) -> None:
     assert node.register is not None
     self._next_beacon_us = now.boot_us + node.timing.beacon_us
     head = node.chain.head
-    beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, self._ts(now), now.boot_us)
+    beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, self._log_time_us(now), now.boot_us)
     node.out.append(EmitBeacon(beacon))
 
 
@@ -123,10 +123,10 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
         ((BackupRole, "on_beacon", _use_sender_clock),),
     ),
     "witness grants without silence": Mutant(
-        "R5", "the witness grants a prevote though it hears the primary", ((Witness, "_lives", _never_alive),)
+        "R5", "the witness grants a prevote though it hears the primary", ((Witness, "_is_alive", _never_alive),)
     ),
     "no start barrier of the witness": Mutant(
-        "R5", "the witness skips the grace period after it starts", ((Witness, "_lives", _alive_only_if_heard),)
+        "R5", "the witness skips the grace period after it starts", ((Witness, "_is_alive", _alive_only_if_heard),)
     ),
     "lease from the arrival": Mutant(
         "R7", "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
@@ -145,7 +145,8 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     ),
     "stall never noticed": Mutant("R9", "slow writes are never detected", ((DataNode, "stalled", _never_stalled),)),
     "outage never extended": Mutant(
-        "R13", "outages are never logged, so holds expire during them", ((PrimaryRole, "_owe", _skip_extension),)
+        "R13", "outages are never logged, so holds expire during them",
+        ((PrimaryRole, "_schedule_extension", _skip_extension),),
     ),
     "time of a deposed primary": Mutant(
         "R13", "an outage is measured from a deposed primary's log time instead of its successor's",
