@@ -18,7 +18,7 @@ from pathlib import Path
 
 LAST_WRITE_FILE = "last_write"
 
-_number = struct.Struct(">Q")
+_counter_format = struct.Struct(">Q")
 _CHECKSUM_BYTES = 32
 
 
@@ -35,7 +35,7 @@ class LastWriteMarker:
         Errors are ignored: an outdated counter can miss a lost write, but never reports an intact log as damaged.
         """
         with suppress(OSError):
-            os.pwrite(self._fd, _sealed(number), 0)
+            os.pwrite(self._fd, _with_checksum(number), 0)
 
     def close(self) -> None:
         """Close the file. Call this only once."""
@@ -45,15 +45,15 @@ class LastWriteMarker:
 def last_write(path: Path) -> int:
     """Return the write counter stored in the log directory `path`, or 0 if it is missing or invalid."""
     try:
-        stored = (path / LAST_WRITE_FILE).read_bytes()
+        content = (path / LAST_WRITE_FILE).read_bytes()
     except OSError:
         return 0
-    if len(stored) != _CHECKSUM_BYTES + _number.size:
+    if len(content) != _CHECKSUM_BYTES + _counter_format.size:
         return 0
-    (number,) = _number.unpack(stored[_CHECKSUM_BYTES:])
-    return int(number) if _sealed(number) == stored else 0
+    (number,) = _counter_format.unpack(content[_CHECKSUM_BYTES:])
+    return int(number) if _with_checksum(number) == content else 0
 
 
-def _sealed(number: int) -> bytes:
-    value = _number.pack(number)
+def _with_checksum(number: int) -> bytes:
+    value = _counter_format.pack(number)
     return sha256(b"last write\0" + value).digest() + value

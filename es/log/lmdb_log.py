@@ -145,7 +145,7 @@ class LmdbLog(EventLog):
             self._durable = self._load()
             self._writes = self._stored_writes()
             if self._writes < durable_writes:
-                raise self._damage(f"it contains only {self._writes} of {durable_writes} durable writes")
+                raise self._damage_error(f"it contains only {self._writes} of {durable_writes} durable writes")
             if lock is not None:
                 self._preallocate_map()
             self._last_write = None if lock is None else LastWriteMarker(path)
@@ -170,21 +170,21 @@ class LmdbLog(EventLog):
         assert self._lock is not None, "cannot write to a log that was opened read-only"
         if self._failure is not None:
             raise LogWriteFailed(self._failure)
-        kept = self._head_at(write.truncate_after)
-        durable = self._durable.after(write, kept)
+        retained_head = self._head_at(write.truncate_after)
+        new_state = self._durable.after(write, retained_head)
         while True:
             try:
-                self._commit(write, kept, durable)
+                self._commit(write, retained_head, new_state)
             except lmdb.MapFullError as error:
                 self._grow(error, write)
             except lmdb.Error as error:
                 raise self._fail(error) from error
             else:
-                self._durable = durable
+                self._durable = new_state
                 self._writes += 1
                 if self._last_write is not None:
                     self._last_write.note(self._writes)
-                return durable.head
+                return new_state.head
 
     def batch_at(self, seq: int) -> Batch | None:
         item = self._item_at(seq)
@@ -197,27 +197,27 @@ class LmdbLog(EventLog):
         item = self._item_at(seq)
         if item is None:
             return None
-        stamp = self._checked(stamp_of, *item)
+        stamp = self._decode_and_verify(stamp_of, *item)
         return stamp if seq <= stamp.last_seq else None
 
     def _item_at(self, seq: int) -> tuple[bytes, bytes] | None:
         if seq < 1:
             return None
-        with self._reading() as txn, txn.cursor(self._batches) as cursor:
+        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
             return cursor.item() if _seek(cursor, seq) else None
 
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
         batch: Batch | None = None
-        while chunk := self._chunk(max(from_seq, 1), batch):
+        while chunk := self._read_chunk(max(from_seq, 1), batch):
             for item in chunk:
-                following = self._decode(*item)
-                if batch is not None and (broken := broken_link(head_of(batch), following)):
-                    raise self._damage(broken)
-                batch = following
+                next_batch = self._decode(*item)
+                if batch is not None and (link_error := broken_link(head_of(batch), next_batch)):
+                    raise self._damage_error(link_error)
+                batch = next_batch
                 yield batch
 
     def bytes_used(self) -> int:
-        with self._reading() as txn:
+        with self._read_transaction() as txn:
             stat = txn.stat(self._batches)
         return stat["psize"] * (stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"])
 
@@ -226,7 +226,7 @@ class LmdbLog(EventLog):
         if self._closed:
             return 0
         # Not `info()["last_txnid"]`: that advances while the writer is still flushing, before the commit is readable.
-        with self._reading() as txn:
+        with self._read_transaction() as txn:
             return txn.id()
 
     def close(self) -> None:
@@ -246,11 +246,11 @@ class LmdbLog(EventLog):
         except lmdb.NotFoundError:
             raise LogMissing(f"{self._path / DATA_FILE} is not an event log") from None
         except lmdb.Error as error:
-            raise self._damage(str(error)) from error
-        with self._reading() as txn:
-            stored = self._meta_value(txn, b"format")
-            if stored != FORMAT:
-                raise LogError(f"the log in {self._path} has format {stored!r}; this version supports {FORMAT!r}")
+            raise self._damage_error(str(error)) from error
+        with self._read_transaction() as txn:
+            stored_value = self._meta_value(txn, b"format")
+            if stored_value != FORMAT:
+                raise LogError(f"the log in {self._path} has format {stored_value!r}; this version supports {FORMAT!r}")
             names = (b"cluster_id", b"node", b"incarnation")
             self._identity = NodeIdentity(*(self._meta_value(txn, name).decode() for name in names))
 
@@ -262,7 +262,7 @@ class LmdbLog(EventLog):
         """
         data, map_bytes = self._path / DATA_FILE, self._environment.info()["map_size"]
         if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB sized the map for a last page that is missing
-            raise self._damage("its file ends long before its last page")
+            raise self._damage_error("its file ends long before its last page")
         preallocate(data, map_bytes)
 
     def _current_state(self) -> CachedLogState:
@@ -273,22 +273,22 @@ class LmdbLog(EventLog):
         return self._load() if self._lock is None else self._durable
 
     def _load(self) -> CachedLogState:
-        with self._reading() as txn:
+        with self._read_transaction() as txn:
             head = LogHead(*msgpack.unpackb(self._meta_value(txn, b"head")))
             commit_seq = int(self._meta_value(txn, b"commit_seq"))
             with txn.cursor(self._batches) as cursor:
-                last = cursor.item() if cursor.last() else None
+                last_item = cursor.item() if cursor.last() else None
             with txn.cursor(self._meta) as cursor:
                 names = [name for name in cursor.iternext(values=False) if name.startswith(_RECORD_PREFIX)]
             records = {name[len(_RECORD_PREFIX) :].decode(): self._meta_value(txn, name) for name in names}
-        if (EMPTY if last is None else head_of(self._decode(*last))) != head:
-            raise self._damage(f"its last batch does not match the recorded head at seq {head.seq}")
+        if (EMPTY if last_item is None else head_of(self._decode(*last_item))) != head:
+            raise self._damage_error(f"its last batch does not match the recorded head at seq {head.seq}")
         if commit_seq > head.seq:
-            raise self._damage(f"its commit point {commit_seq} is past its head {head.seq}")
+            raise self._damage_error(f"its commit point {commit_seq} is past its head {head.seq}")
         return CachedLogState(head, commit_seq, records)
 
     def _stored_writes(self) -> int:
-        with self._reading() as txn:
+        with self._read_transaction() as txn:
             if txn.get(_WRITES, db=self._meta) is None:
                 return 0  # no write has happened since the counter was introduced
             return int(self._meta_value(txn, _WRITES))
@@ -303,17 +303,17 @@ class LmdbLog(EventLog):
         assert batch is not None and batch.last_seq == truncate_after, f"seq {truncate_after} is inside a batch"
         return head_of(batch)
 
-    def _commit(self, write: LogWrite, kept: LogHead, durable: CachedLogState) -> None:
+    def _commit(self, write: LogWrite, retained_head: LogHead, new_state: CachedLogState) -> None:
         with self._environment.begin(write=True) as txn:
-            if kept.seq < self._durable.head.seq:
+            if retained_head.seq < self._durable.head.seq:
                 with txn.cursor(self._batches) as cursor:
-                    while cursor.last() and _first_seq(cursor.key()) > kept.seq:
+                    while cursor.last() and _first_seq(cursor.key()) > retained_head.seq:
                         cursor.delete()
             for batch in write.batches:
                 # put() returns False for an out-of-order key, which means the file differs from our cached state.
                 if not txn.put(_key.pack(batch.first_seq), batch.hash + batch.data, append=True, db=self._batches):
-                    raise self._damage(f"unexpected data is stored past its head, seq {kept.seq}")
-            _put_meta(txn, self._meta, _position_meta(durable, self._writes + 1))
+                    raise self._damage_error(f"unexpected data is stored past its head, seq {retained_head.seq}")
+            _put_meta(txn, self._meta, _position_meta(new_state, self._writes + 1))
             _put_meta(txn, self._meta, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
 
     def _grow(self, full: lmdb.MapFullError, write: LogWrite) -> None:
@@ -334,7 +334,7 @@ class LmdbLog(EventLog):
         return LogWriteFailed(self._failure)
 
     @contextmanager
-    def _reading(self) -> Iterator[lmdb.Transaction[bytes]]:
+    def _read_transaction(self) -> Iterator[lmdb.Transaction[bytes]]:
         """Open a short read transaction for the duration of the block.
 
         An LMDB error is raised as `LogDamaged`. If an earlier write failed, that failure is the likely cause, and
@@ -349,7 +349,7 @@ class LmdbLog(EventLog):
             except lmdb.Error as error:
                 if self._failure is not None:
                     raise LogWriteFailed(self._failure) from error
-                raise self._damage(str(error)) from error
+                raise self._damage_error(str(error)) from error
 
     def _retry_on_resize(self, begin: Callable[[], _Result]) -> _Result:
         """Call `begin`, adopting the new map size and retrying whenever the writer process has grown the map."""
@@ -359,23 +359,23 @@ class LmdbLog(EventLog):
             except lmdb.MapResizedError:
                 self._environment.set_mapsize(0)
 
-    def _chunk(self, from_seq: int, after: Batch | None) -> Sequence[tuple[bytes, bytes]]:
+    def _read_chunk(self, from_seq: int, after: Batch | None) -> Sequence[tuple[bytes, bytes]]:
         """Read the next chunk of stored batches, starting after the batch `after` or, if that is None, at `from_seq`.
 
         The result is empty if a truncation has removed `after`.
         """
         chunk: list[tuple[bytes, bytes]] = []
         size = 0
-        with self._reading() as txn, txn.cursor(self._batches) as cursor:
+        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
             if after is None:
-                more = self._seek_containing(cursor, from_seq)
+                has_more = self._seek_containing(cursor, from_seq)
             else:
-                more = cursor.set_key(_key.pack(after.first_seq))
-                more = more and cursor.value()[:HASH_BYTES] == after.hash and cursor.next()
-            while more and len(chunk) < CHUNK_BATCHES_MAX and size < CHUNK_BYTES_MAX:
+                has_more = cursor.set_key(_key.pack(after.first_seq))
+                has_more = has_more and cursor.value()[:HASH_BYTES] == after.hash and cursor.next()
+            while has_more and len(chunk) < CHUNK_BATCHES_MAX and size < CHUNK_BYTES_MAX:
                 chunk.append(cursor.item())
                 size += len(chunk[-1][1])
-                more = cursor.next()
+                has_more = cursor.next()
         return chunk
 
     def _seek_containing(self, cursor: lmdb.Cursor[bytes], seq: int) -> bool:
@@ -386,34 +386,34 @@ class LmdbLog(EventLog):
         if _seek(cursor, seq) and self._decode(*cursor.item()).last_seq >= seq:
             return True
         if cursor.last() and _first_seq(cursor.key()) > seq:
-            raise self._damage(f"no batch holds seq {seq}")
+            raise self._damage_error(f"no batch holds seq {seq}")
         return False
 
     def _decode(self, key: bytes, value: bytes) -> Batch:
-        return self._checked(decode_batch, key, value)
+        return self._decode_and_verify(decode_batch, key, value)
 
-    def _checked(self, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
+    def _decode_and_verify(self, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
         """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
         try:
-            found = read(value[HASH_BYTES:])
+            decoded = read(value[HASH_BYTES:])
         except RemoteProtocolError as error:
-            raise self._damage(f"at seq {_first_seq(key)}: {error}") from error
-        if found.hash != value[:HASH_BYTES]:
-            raise self._damage(f"the batch at seq {_first_seq(key)} does not match its hash")
-        if found.first_seq != _first_seq(key):
-            raise self._damage(f"the batch of seq {found.first_seq} is stored at seq {_first_seq(key)}")
-        return found
+            raise self._damage_error(f"at seq {_first_seq(key)}: {error}") from error
+        if decoded.hash != value[:HASH_BYTES]:
+            raise self._damage_error(f"the batch at seq {_first_seq(key)} does not match its hash")
+        if decoded.first_seq != _first_seq(key):
+            raise self._damage_error(f"the batch of seq {decoded.first_seq} is stored at seq {_first_seq(key)}")
+        return decoded
 
     def _meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
-        stored = txn.get(name, db=self._meta)
-        if stored is None:
-            raise self._damage(f"its {name.decode()} is missing")
-        value = stored[HASH_BYTES:]
-        if _checksum(name, value) != stored[:HASH_BYTES]:
-            raise self._damage(f"its {name.decode()} does not match its hash")
+        stored_value = txn.get(name, db=self._meta)
+        if stored_value is None:
+            raise self._damage_error(f"its {name.decode()} is missing")
+        value = stored_value[HASH_BYTES:]
+        if _checksum(name, value) != stored_value[:HASH_BYTES]:
+            raise self._damage_error(f"its {name.decode()} does not match its hash")
         return value
 
-    def _damage(self, what: str) -> LogDamaged:
+    def _damage_error(self, what: str) -> LogDamaged:
         return damage_in(self._path, what)
 
 
@@ -440,10 +440,10 @@ def structural_damage(path: Path) -> Sequence[str]:
 def _build(path: Path, identity: NodeIdentity) -> None:
     if (path / DATA_FILE).exists():
         raise LogError(f"there is a log in {path} already")
-    building = path / "building"
-    shutil.rmtree(building, ignore_errors=True)  # left over from an interrupted attempt
-    building.mkdir(mode=0o700)
-    with _open_environment(building, False, FIRST_BYTES) as environment:
+    staging_directory = path / "building"
+    shutil.rmtree(staging_directory, ignore_errors=True)  # left over from an interrupted attempt
+    staging_directory.mkdir(mode=0o700)
+    with _open_environment(staging_directory, False, FIRST_BYTES) as environment:
         meta = environment.open_db(b"meta")
         environment.open_db(b"batches")
         values = (
@@ -455,10 +455,10 @@ def _build(path: Path, identity: NodeIdentity) -> None:
         )
         with environment.begin(write=True) as txn:
             _put_meta(txn, meta, values)
-    preallocate(building / DATA_FILE, FIRST_BYTES)
+    preallocate(staging_directory / DATA_FILE, FIRST_BYTES)
     (path / LAST_WRITE_FILE).unlink(missing_ok=True)  # the counter belongs to a previous log
-    os.rename(building / DATA_FILE, path / DATA_FILE)
-    shutil.rmtree(building)
+    os.rename(staging_directory / DATA_FILE, path / DATA_FILE)
+    shutil.rmtree(staging_directory)
 
 
 def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Environment:
@@ -473,19 +473,19 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
     if not readonly:
         _reserve_lock_file(path)
     try:
-        opened = environment(lock=True)
+        opened_environment = environment(lock=True)
     except (lmdb.InvalidError, lmdb.CorruptedError) as error:
         raise damage_in(path, str(error)) from error
     except lmdb.Error as error:
         if not (readonly and error.code == EACCES):
             raise _open_error(path, error, error.code, readonly) from error
         try:
-            opened = environment(lock=False)  # no write access to the reader table: read without locking
-        except lmdb.Error as forbidden:
-            raise _open_error(path, forbidden, forbidden.code, readonly) from forbidden
+            opened_environment = environment(lock=False)  # no write access to the reader table: read without locking
+        except lmdb.Error as unlocked_error:
+            raise _open_error(path, unlocked_error, unlocked_error.code, readonly) from unlocked_error
     if not readonly:
-        opened.reader_check()
-    return opened
+        opened_environment.reader_check()
+    return opened_environment
 
 
 def _open_error(path: Path, reason: object, error_number: int | None, readonly: bool) -> LogError | PermissionError:
@@ -526,8 +526,8 @@ def _first_seq(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 
-def _position_meta(durable: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
-    head, commit_seq = msgpack.packb(durable.head), b"%d" % durable.commit_seq
+def _position_meta(new_state: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
+    head, commit_seq = msgpack.packb(new_state.head), b"%d" % new_state.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 
 

@@ -36,7 +36,7 @@ class ApplicationRunner:
     def __init__(self, node: DataNode) -> None:
         self._node = node
         self._suspended_until_us: dict[str, int] = {}
-        self._rejected: dict[int, tuple[int, str]] = {}
+        self._recent_failures: dict[int, tuple[int, str]] = {}
         """The time and message of each recent failure of `evolve`, by the hash of the decision's events."""
 
     # -- requests
@@ -49,18 +49,18 @@ class ApplicationRunner:
         try:
             decision = self._node.fold.machines[application].decide(command, batch.ts_us)
             if not isinstance(decision, Accepted):
-                return _checked(decision)
+                return _validate_decision(decision)
             count, reports = len(decision.events), decision.reports
             if type(reports) is not int or not -count <= reports < count:
                 raise ValueError(f"Accepted has {count} events, so it cannot report event {reports!r}")
             seq = batch.first_seq + len(batch.entries) + reports % count
-            added = batch.add_all(application, decision.events)
+            added_events = batch.add_all(application, decision.events)
         except BatchFull:
             return Refused(BUSY)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self._report(application, "decide", error)
             return Refused(FAILED)
-        if self._apply(batch, application, added, now_us):
+        if self._apply(batch, application, added_events, now_us):
             return new_tuple(ClientAnswer, (waiter, decision.answer, seq))
         return Refused(FAILED)
 
@@ -72,12 +72,12 @@ class ApplicationRunner:
             if now_us < self._suspended_until_us.get(name, 0):
                 continue
             try:
-                due = self._node.fold.machines[name].due(batch.ts_us, events_max)
-                added = _add_oldest(batch, name, list(due)) if due else ()
+                due_events = self._node.fold.machines[name].due(batch.ts_us, events_max)
+                added_events = _add_oldest(batch, name, list(due_events)) if due_events else ()
             except Exception as error:  # noqa: BLE001 - application code can raise anything
                 self._report(name, "due", error)
             else:
-                if not added or self._apply(batch, name, added, now_us):
+                if not added_events or self._apply(batch, name, added_events, now_us):
                     continue
             self._suspended_until_us[name] = now_us + RETRY_US
 
@@ -115,15 +115,15 @@ class ApplicationRunner:
 
     # -- applying and undoing
 
-    def _apply(self, batch: BatchBuilder, application: str, added: Sequence[StoredEvent], now_us: int) -> bool:
+    def _apply(self, batch: BatchBuilder, application: str, added_events: Sequence[StoredEvent], now_us: int) -> bool:
         """Apply the events that were just added to the batch. If that fails, undo all of them and return False."""
-        if self._rejected and (message := self._recent_failure(added, now_us)) is not None:
+        if self._recent_failures and (message := self._recent_failure(added_events, now_us)) is not None:
             self._node.out.append(ApplicationFailed(application, "evolve", message))
-            batch.truncate(len(batch.entries) - len(added))
+            batch.truncate(len(batch.entries) - len(added_events))
             return False
         fold = self._node.fold
         machine = fold.machines[application]
-        for fields in added:
+        for fields in added_events:
             event = new_tuple(Event, fields)
             fold.seq += 1
             try:
@@ -134,27 +134,29 @@ class ApplicationRunner:
         else:
             return True
         self._node.out.append(ApplicationFailed(application, "evolve", message))
-        if len(self._rejected) >= REJECTED_MAX:
-            del self._rejected[next(iter(self._rejected))]
-        self._rejected[hash(tuple(added))] = now_us, message
-        batch.truncate(len(batch.entries) - len(added))
+        if len(self._recent_failures) >= REJECTED_MAX:
+            del self._recent_failures[next(iter(self._recent_failures))]
+        self._recent_failures[hash(tuple(added_events))] = now_us, message
+        batch.truncate(len(batch.entries) - len(added_events))
         self._rebuild(batch)
         return False
 
-    def _recent_failure(self, added: Sequence[StoredEvent], now_us: int) -> str | None:
+    def _recent_failure(self, added_events: Sequence[StoredEvent], now_us: int) -> str | None:
         """Return why `evolve` recently rejected the same events, or None.
 
         A rebuild blocks the server, so a client that keeps retrying must not cause one each time.
         """
-        self._rejected = {key: failure for key, failure in self._rejected.items() if now_us < failure[0] + RETRY_US}
-        failure = self._rejected.get(hash(tuple(added)))
+        self._recent_failures = {
+            key: failure for key, failure in self._recent_failures.items() if now_us < failure[0] + RETRY_US
+        }
+        failure = self._recent_failures.get(hash(tuple(added_events)))
         return None if failure is None else failure[1]
 
     def _rebuild(self, batch: BatchBuilder) -> None:
         """Replace a state that may be half changed, using the newest snapshot, the log and the open batch."""
         fold = self._node.initial_state()
-        for sealed in self._node.chain.after(fold.seq):
-            fold.apply(sealed)
+        for sealed_batch in self._node.chain.after(fold.seq):
+            fold.apply(sealed_batch)
         for entry in batch.entries:
             fold.evolve(entry, batch.ts_us)
         self._node.fold = fold
@@ -164,7 +166,7 @@ class ApplicationRunner:
         self._node.out.append(ApplicationFailed(application, step, message))
 
 
-def _checked(decision: object) -> ReadResult | Refused:
+def _validate_decision(decision: object) -> ReadResult | Refused:
     """Return a decision without events, or raise TypeError if it could never be answered."""
     if isinstance(decision, Refused) and decision.answer is None:
         raise TypeError("the answer of Refused must not be None")
@@ -173,15 +175,15 @@ def _checked(decision: object) -> ReadResult | Refused:
     return decision
 
 
-def _add_oldest(batch: BatchBuilder, application: str, due: Sequence[Event]) -> Sequence[StoredEvent]:
+def _add_oldest(batch: BatchBuilder, application: str, due_events: Sequence[Event]) -> Sequence[StoredEvent]:
     """Add the timer events to the batch, or only the oldest if not all fit. The others stay due for the next batch."""
     while True:
         try:
-            return batch.add_all(application, due)
+            return batch.add_all(application, due_events)
         except BatchFull:
-            if len(due) == 1:
+            if len(due_events) == 1:
                 return ()
         except BatchTooLarge:
-            if len(due) == 1:
+            if len(due_events) == 1:
                 raise
-        due = due[: len(due) // 2]
+        due_events = due_events[: len(due_events) // 2]

@@ -151,10 +151,10 @@ class RequestHistory:
     @classmethod
     def of(cls, batches: Iterable[Batch]) -> RequestHistory:
         """Build the history from a log's committed batches. Raise UnknownEvent."""
-        chronicle = cls()
+        history = cls()
         for batch in batches:
-            chronicle.apply(batch)
-        return chronicle
+            history.apply(batch)
+        return history
 
     def apply(self, batch: Batch) -> None:
         """Apply the next committed batch; the first must start at event 1. Raise UnknownEvent."""
@@ -171,7 +171,7 @@ class RequestHistory:
             elif entry.application == kernel.APPLICATION:
                 kind, subject = self._apply_kernel_event(entry)
             else:
-                kind, subject = self._note(entry, {})
+                kind, subject = self._add_note(entry, {})
             self.kinds.append(kind)
             self.subjects.append(subject)
 
@@ -182,45 +182,47 @@ class RequestHistory:
         event = kernel.read(entry)
         if isinstance(event, kernel.OutageExtended):
             self._extensions.append((self.seq, self._extensions[-1][1] + event.by_us))
-        return self._note(entry, event._asdict())
+        return self._add_note(entry, event._asdict())
 
     def _apply_event(self, entry: LogEntry) -> _Subject:
         record = record_of(entry)
         if kind := _KIND_NUMBERS.get(entry.type):
-            return kind, self._end(entry, record) if entry.type in _ENDINGS else self._decide(entry, record)
+            return kind, self._apply_ending(entry, record) if entry.type in _ENDINGS else self._add_request(
+                entry, record
+            )
         match record:
             case events.CatalogAdopted():
                 self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
-                return self._note(entry, {"catalog_id": record.catalog_id})
+                return self._add_note(entry, {"catalog_id": record.catalog_id})
             case events.TermOpened():
                 self._term_names[record.number] = record.term
                 self.terms[record.term] = TermRoomHistory(record.term, self._catalogs[record.catalog_id], self.seq)
-                return self._note(entry, {"term": record.term})
+                return self._add_note(entry, {"term": record.term})
             case events.TermRelisted():
                 term = self.terms[self._term_names[record.number]]
                 term.relist(self.seq, self._catalogs[record.catalog_id], record.renamed)
-                return self._note(entry, {"term": term.name})
+                return self._add_note(entry, {"term": term.name})
             case events.TermDated():
                 term = self.terms[self._term_names[record.number]]
                 term.set_calendar(self.seq, TermCalendar.from_plain(*record[1:]))
                 dates = {"first": record.first, "last": record.last, "pauses": record.pauses}
-                return self._note(entry, {"term": term.name, **dates})
+                return self._add_note(entry, {"term": term.name, **dates})
             case events.Corrected():
-                return self._note(entry, self._correct(record))
+                return self._add_note(entry, self._apply_correction(record))
             case events.TermClosed():
-                return self._note(entry, {"term": self._close(record.number)})
+                return self._add_note(entry, {"term": self._close_term(record.number)})
             case events.FacultyRegistered():
                 self.faculties[record.faculty_id] = record.faculty
             case events.ProgramRegistered():
                 program = record.faculty_id, record.program_id
                 self.programs.setdefault(program, record.program)
                 self._asked_as[program] = record.program
-        return self._note(entry, record._asdict())
+        return self._add_note(entry, record._asdict())
 
-    def _note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
+    def _add_note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
         return NOTE, self.notes.number(NonRequestEvent(entry.type, entry.actor, tuple(body.items())))
 
-    def _decide(self, entry: LogEntry, record: Any) -> int:
+    def _add_request(self, entry: LogEntry, record: Any) -> int:
         """Add a request to the history for a Reserved or Denied event, and return its row index."""
         row, request_id, is_held = len(self.decided), entry.request_id, type(record) is events.Reserved
         faculty_id, program_id, term_number, classrooms, labs, partial, policy = record[:7]
@@ -228,8 +230,8 @@ class RequestHistory:
         self.decided.append(self.seq)
         requester = faculty_id, program_id, self._asked_as[faculty_id, program_id]
         self.asker.append(self.askers.number_of(Requester, requester))
-        details = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
-        self.wish.append(self.wishes.number_of(RequestParameters, details))
+        parameters = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
+        self.wish.append(self.wishes.number_of(RequestParameters, parameters))
         self._release.append(0)
         self._keys += key_of(request_id)
         if isinstance(request_id, str):
@@ -245,18 +247,18 @@ class RequestHistory:
 
     def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRoomHistory) -> None:
         classrooms, labs, mobile = reserved.classrooms, reserved.labs, reserved.mobile
-        positions, given = classrooms + labs + mobile, term.given
+        positions, proposal_marks = classrooms + labs + mobile, term.given
         self._rooms.extend((len(classrooms), len(labs), len(mobile), *positions))
         for position in positions:
             mark = 2 * row + (position in mobile)
-            if position in given:
-                given[position].append(mark)
+            if position in proposal_marks:
+                proposal_marks[position].append(mark)
             else:
-                given[position] = array("I", (mark,))
+                proposal_marks[position] = array("I", (mark,))
         if reserved.hours:
             term.shared.update(positions)
 
-    def _end(self, entry: LogEntry, record: Any) -> int:
+    def _apply_ending(self, entry: LogEntry, record: Any) -> int:
         """Record a confirmation, rejection, expiry or release, and return the row index of its request."""
         transaction = record.faculty_id, entry.request_id
         row = self._active_rows[transaction]
@@ -270,7 +272,7 @@ class RequestHistory:
             del self._active_rows[transaction]
         return row
 
-    def _correct(self, corrected: events.Corrected) -> dict[str, Any]:
+    def _apply_correction(self, corrected: events.Corrected) -> dict[str, Any]:
         """Apply a room correction, and return a summary of it for the event list (`NonRequestEvent.body`)."""
         term = self.terms[self._term_names[corrected.number]]
 
@@ -279,41 +281,54 @@ class RequestHistory:
             return self.wish_of(row).fit or ANY, self.placements(row, self.seq)
 
         reassignments: list[tuple[int, RoomReassignment]] = []
-        for transaction, (fit, placements, _) in allocations_after(corrected, current).items():
-            reassignments += self._revise(term, self._active_rows[transaction], fit, placements)
-        for room, reassignment in sorted(reassignments, key=lambda one: one[1].is_given):
+        for transaction, (requirements, placements, _) in allocations_after(corrected, current).items():
+            reassignments += self._add_version(term, self._active_rows[transaction], requirements, placements)
+        for room, reassignment in sorted(reassignments, key=lambda pair: pair[1].is_given):
             term.moved.setdefault(room, []).append(reassignment)
-        moves = dict.fromkeys((self._active_rows[one[0], one[1]], one[2], one[3]) for one in corrected.changes)
+        moves = dict.fromkeys(
+            (self._active_rows[change[0], change[1]], change[2], change[3]) for change in corrected.changes
+        )
         self.moves += [MoveRecord(self.seq, *move) for move in moves]
-        before = term.closures_at(self.seq)
-        closures = closures_after(corrected, term.catalog, lambda room: before.get(room, NEVER))
+        old_closures = term.closures_at(self.seq)
+        closures = closures_after(corrected, term.catalog, lambda room: old_closures.get(room, NEVER))
         term.change_closures(self.seq, closures, closure_scopes(corrected, term.catalog))
-        closed, reopened = ({one[0] for one in corrected.closures if one[1] == closes} for closes in (True, False))
+        closed, reopened = (
+            {closure[0] for closure in corrected.closures if closure[1] == closes} for closes in (True, False)
+        )
         counts = {
             "moved": len(moves),
             "closed": len(corrected.closed) + len(closed),
             "reopened": len(corrected.reopened) + len(reopened),
         }
-        newer = {"at": corrected.at, "amended": len(corrected.amendments)}
-        return {"term": term.name, **counts, "reason": corrected.reason} | {k: v for k, v in newer.items() if v}
+        optional_fields = {"at": corrected.at, "amended": len(corrected.amendments)}
+        return {"term": term.name, **counts, "reason": corrected.reason} | {
+            name: value for name, value in optional_fields.items() if value
+        }
 
-    def _revise(
-        self, term: TermRoomHistory, row: int, fit: Requirements, placements: Placements
+    def _add_version(
+        self, term: TermRoomHistory, row: int, requirements: Requirements, placements: Placements
     ) -> list[tuple[int, RoomReassignment]]:
         """Add a version of a request, and return the rooms that it leaves and gets."""
-        before = self.placements(row, self.seq)
-        versions = self.versions.setdefault(row, [AllocationVersion(self.decided[row], self.wish[row], before)])
-        self.wish[row] = self.wishes.number(self.wish_of(row)._replace(fit=None if fit == ANY else fit))
-        versions.append(AllocationVersion(self.seq, self.wish[row], placements))
-        self.corrected[row] = {one.room for one in placements}
-        term.shared.update(one.room for one in placements if fit.hours or one.times != ALWAYS)
-        old, new = (
-            {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in version}
-            for version in (before, placements)
+        old_placements = self.placements(row, self.seq)
+        versions = self.versions.setdefault(row, [AllocationVersion(self.decided[row], self.wish[row], old_placements)])
+        self.wish[row] = self.wishes.number(
+            self.wish_of(row)._replace(fit=None if requirements == ANY else requirements)
         )
-        return [(room, RoomReassignment(self.seq, mark, (room, mark) in new)) for room, mark in sorted(old ^ new)]
+        versions.append(AllocationVersion(self.seq, self.wish[row], placements))
+        self.corrected[row] = {placement.room for placement in placements}
+        term.shared.update(
+            placement.room for placement in placements if requirements.hours or placement.times != ALWAYS
+        )
+        old_marks, new_marks = (
+            {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in version}
+            for version in (old_placements, placements)
+        )
+        return [
+            (room, RoomReassignment(self.seq, mark, (room, mark) in new_marks))
+            for room, mark in sorted(old_marks ^ new_marks)
+        ]
 
-    def _close(self, number: int) -> str:
+    def _close_term(self, number: int) -> str:
         """End all proposals and allocations of a term, and return its name."""
         term = self.terms[self._term_names[number]]
         term.closed_seq = self.seq
@@ -341,11 +356,19 @@ class RequestHistory:
             tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
             tuple(term.to_plain() for term in self.terms.values()),
             tuple(
-                (row, tuple((seq, wish, tuple(map(Placement.to_plain, rooms))) for seq, wish, rooms in versions))
+                (
+                    row,
+                    tuple(
+                        (seq, parameters_index, tuple(map(Placement.to_plain, rooms)))
+                        for seq, parameters_index, rooms in versions
+                    ),
+                )
                 for row, versions in self.versions.items()
             ),
-            tuple(self.moves), tuple(self.epochs), tuple(self._extensions),
-        )  # fmt: skip
+            tuple(self.moves),
+            tuple(self.epochs),
+            tuple(self._extensions),
+        )
 
     def restore(self, plain: Any) -> None:
         """Restore the state from the output of `to_plain`."""
@@ -355,15 +378,20 @@ class RequestHistory:
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
         for name, items in zip(_TABLES, tables, strict=True):
             setattr(self, name, dict(items))
-        for (name, made), values in zip(_INTERNED.items(), interned, strict=True):
-            getattr(self, name).restore(made(*value) for value in values)
-        self._catalogs = {one.catalog_id: one for one in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)}
-        self.terms = {term.name: term for term in (TermRoomHistory.from_plain(one, self._catalogs) for one in terms)}
-        for row, saved in versions:
+        for (name, factory), values in zip(_INTERNED.items(), interned, strict=True):
+            getattr(self, name).restore(factory(*value) for value in values)
+        self._catalogs = {
+            catalog.catalog_id: catalog for catalog in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
+        }
+        self.terms = {
+            term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
+        }
+        for row, saved_versions in versions:
             self.versions[row] = [
-                AllocationVersion(seq, wish, tuple(map(Placement.from_plain, rooms))) for seq, wish, rooms in saved
+                AllocationVersion(seq, parameters_index, tuple(map(Placement.from_plain, rooms)))
+                for seq, parameters_index, rooms in saved_versions
             ]
-            self.corrected[row] = {one.room for one in self.versions[row][-1].placements}
+            self.corrected[row] = {placement.room for placement in self.versions[row][-1].placements}
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
             self._active_rows[self._transaction(row)] = row
@@ -381,20 +409,20 @@ class RequestHistory:
 
     def rows_with(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
-        key, at = key_of(request_id_of(transaction_id)), -1
-        while (at := self._keys.find(key, at + 1)) >= 0:
-            if at % KEY_BYTES == 0:
-                yield at // KEY_BYTES
+        key, offset = key_of(request_id_of(transaction_id)), -1
+        while (offset := self._keys.find(key, offset + 1)) >= 0:
+            if offset % KEY_BYTES == 0:
+                yield offset // KEY_BYTES
 
     def rows_by_id(self, transaction_ids: Iterable[str]) -> dict[str, list[int]]:
         """Return `rows_with` for many transaction ids, in one pass over the requests."""
-        keys = {one: key_of(request_id_of(one)) for one in transaction_ids}
-        found: dict[bytes, list[int]] = {key: [] for key in keys.values()}
-        every = bytes(self._keys) if keys else b""
-        for at in range(0, len(every), KEY_BYTES):
-            if (rows := found.get(every[at : at + KEY_BYTES])) is not None:
-                rows.append(at // KEY_BYTES)
-        return {one: found[key] for one, key in keys.items()}
+        keys = {transaction_id: key_of(request_id_of(transaction_id)) for transaction_id in transaction_ids}
+        rows_by_key: dict[bytes, list[int]] = {key: [] for key in keys.values()}
+        all_keys = bytes(self._keys) if keys else b""
+        for offset in range(0, len(all_keys), KEY_BYTES):
+            if (rows := rows_by_key.get(all_keys[offset : offset + KEY_BYTES])) is not None:
+                rows.append(offset // KEY_BYTES)
+        return {transaction_id: rows_by_key[key] for transaction_id, key in keys.items()}
 
     def wish_of(self, row: int) -> RequestParameters:
         """Return what the request at this row index asks for, including all amendments."""
@@ -412,43 +440,47 @@ class RequestHistory:
 
     def placed_times(self, row: int, position: int, seq: int) -> Times:
         """Return the times at which a request has the room at `position` after event `seq`."""
-        return next((one.times for one in self.placements(row, seq) if one.room == position), NEVER)
+        return next((placement.times for placement in self.placements(row, seq) if placement.room == position), NEVER)
 
     def occupied_hours(self, holder: OccupiedRoom, seq: int) -> Sequence[Hours]:
         """Return when an occupant uses its room after event `seq`, in the format of `Requirements.times`.
 
         This is the request's own times unless it has the room for only some of them.
         """
-        details = self.wish_at(holder.row, seq)
-        hours = (details.fit or ANY).times
+        parameters = self.wish_at(holder.row, seq)
+        hours = (parameters.fit or ANY).times
         times = self.placed_times(holder.row, holder.position, seq) if holder.row in self.versions else None
         if times is None or times == Times.of(hours):
             return (hours,)
-        calendar = self.terms[details.term].calendar_at(seq)
+        calendar = self.terms[parameters.term].calendar_at(seq)
         return [period.times for period in occupied(calendar, times, is_weekly(hours)).periods()]
 
     def is_occupying(self, holder: OccupiedRoom, seq: int, hours: Hours) -> bool:
         """Return whether an occupant kept a request for `hours` from getting its room after event `seq`."""
-        details = self.wish_at(holder.row, seq)
-        own, calendar = (details.fit or ANY).times, self.terms[details.term].calendar_at(seq)
+        parameters = self.wish_at(holder.row, seq)
+        occupant_hours, calendar = (parameters.fit or ANY).times, self.terms[parameters.term].calendar_at(seq)
         if not hours or (calendar is None and holder.row not in self.versions):
-            return do_meet(own, hours)
-        times = self.placed_times(holder.row, holder.position, seq) if holder.row in self.versions else Times.of(own)
-        if not own and times == ALWAYS:
+            return do_meet(occupant_hours, hours)
+        times = (
+            self.placed_times(holder.row, holder.position, seq)
+            if holder.row in self.versions
+            else Times.of(occupant_hours)
+        )
+        if not occupant_hours and times == ALWAYS:
             return True
-        return occupied(calendar, times, is_weekly(own)).overlaps(requested_times(calendar, hours))
+        return occupied(calendar, times, is_weekly(occupant_hours)).overlaps(requested_times(calendar, hours))
 
     def conflict_test(self, seq: int, hours: Hours) -> Callable[[int, int], bool]:
         """Return `is_occupying` as a function of a position and a mark of one term. It tests equal times only once."""
-        known: dict[tuple[Hours, int], bool] = {}
+        results_by_times: dict[tuple[Hours, int], bool] = {}
 
         def conflicts(position: int, mark: int) -> bool:
             if mark // 2 in self.versions:
                 return self.is_occupying(self.holder(position, mark, seq), seq, hours)
-            fit = self.wishes.values[self.wish[mark // 2]].fit or ANY
-            if (times := (fit.hours, fit.weeks)) not in known:
-                known[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
-            return known[times]
+            requirements = self.wishes.values[self.wish[mark // 2]].fit or ANY
+            if (times := (requirements.hours, requirements.weeks)) not in results_by_times:
+                results_by_times[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
+            return results_by_times[times]
 
         return conflicts
 
@@ -473,9 +505,9 @@ class RequestHistory:
 
         The selection is empty if the request was denied.
         """
-        at, rooms = self._rooms_at[row], self._rooms
-        classrooms, labs, mobile = rooms[at : at + 3]
-        positions = tuple(rooms[at + 3 : at + 3 + classrooms + labs + mobile])
+        offset, rooms = self._rooms_at[row], self._rooms
+        classrooms, labs, mobile = rooms[offset : offset + 3]
+        positions = tuple(rooms[offset + 3 : offset + 3 + classrooms + labs + mobile])
         mobile_from = classrooms + labs
         return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
 
@@ -485,46 +517,50 @@ class RequestHistory:
 
     def hours(self, row: int) -> Hours:
         """Return a request's meeting times; empty for the whole week."""
-        fit = self.wish_of(row).fit
-        return () if fit is None else fit.times
+        requirements = self.wish_of(row).fit
+        return () if requirements is None else requirements.times
 
     def holders(self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None) -> Iterator[OccupiedRoom]:
         """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several.
 
         `rooms` limits the result to these single rooms and the joined rooms that contain them.
         """
-        listed = term.catalog_at(seq).rooms
-        for position in (position for position in term.used_positions() if position < len(listed)):
-            room = listed[position]
+        catalog_rooms = term.catalog_at(seq).rooms
+        for position in (position for position in term.used_positions() if position < len(catalog_rooms)):
+            room = catalog_rooms[position]
             if rooms is None or room.id in rooms or (room.parts and any(part in rooms for part in room.parts)):
                 for mark in self.marks_in(term, position, seq):
                     yield self.holder(position, mark, seq)
 
     def marks_in(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
         """Return the occupants of one room after event `seq` as marks (see `TermRoomHistory`), oldest first."""
-        given, ended = term.given.get(position, ()), self.ended
-        place = len(given) if seq >= self.seq else bisect_left(given, 2 * self.rows_until(seq))
-        moved: Sequence[RoomReassignment] = term.moved.get(position, ())
-        if moved:
-            moved = moved[: bisect_right(moved, seq, key=itemgetter(0))]
+        proposal_marks, ended = term.given.get(position, ()), self.ended
+        end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.rows_until(seq))
+        reassignments: Sequence[RoomReassignment] = term.moved.get(position, ())
+        if reassignments:
+            reassignments = reassignments[: bisect_right(reassignments, seq, key=itemgetter(0))]
         if position in term.shared:
-            marks = _sharing(given[:place], moved) if moved else given[:place]
+            marks = (
+                _shared_room_occupants(proposal_marks[:end], reassignments) if reassignments else proposal_marks[:end]
+            )
         else:
-            marks = self._newest(given[place - 1 : place], moved)
+            marks = self._latest_occupant(proposal_marks[end - 1 : end], reassignments)
         return [mark for mark in marks if not 0 < ended[mark // 2] <= seq]
 
     def holder(self, position: int, mark: int, seq: int) -> OccupiedRoom:
         """Describe a result of `marks_in`."""
         return OccupiedRoom(position, mark // 2, not 0 < self.answered[mark // 2] <= seq, bool(mark % 2))
 
-    def _newest(self, given: Sequence[int], moved: Sequence[RoomReassignment]) -> Sequence[int]:
+    def _latest_occupant(
+        self, proposal_marks: Sequence[int], reassignments: Sequence[RoomReassignment]
+    ) -> Sequence[int]:
         """Return the latest request that was given a room for the whole week, by proposal or correction, if any.
 
         The request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
         """
-        if moved and (not given or moved[-1].seq > self.decided[given[0] // 2]):
-            return [moved[-1].mark] if moved[-1].is_given else ()
-        return given
+        if reassignments and (not proposal_marks or reassignments[-1].seq > self.decided[proposal_marks[0] // 2]):
+            return [reassignments[-1].mark] if reassignments[-1].is_given else ()
+        return proposal_marks
 
     def note(self, seq: int) -> NonRequestEvent | None:
         """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
@@ -559,23 +595,23 @@ class RequestHistory:
     def deadline_us(self, row: int) -> int:
         """Return the log time by which a proposal must be answered, including extensions for server outages."""
         decided, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
-        prolonged_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided)
-        return self.ts_us(decided) + hold_us + prolonged_us
+        extension_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided)
+        return self.ts_us(decided) + hold_us + extension_us
 
     def _extended_us(self, seq: int) -> int:
         """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""
         return self._extensions[bisect_right(self._extensions, seq, key=itemgetter(0)) - 1][1]
 
 
-def _sharing(given: Sequence[int], moved: Sequence[RoomReassignment]) -> Iterable[int]:
+def _shared_room_occupants(proposal_marks: Sequence[int], reassignments: Sequence[RoomReassignment]) -> Iterable[int]:
     """Return the requests assigned to a room that is allocated by the hour, except those moved out by a correction.
 
     Each request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
     """
-    marks = dict.fromkeys(given)
-    for handover in moved:
-        if handover.is_given:
-            marks[handover.mark] = None
+    marks = dict.fromkeys(proposal_marks)
+    for reassignment in reassignments:
+        if reassignment.is_given:
+            marks[reassignment.mark] = None
         else:
-            del marks[handover.mark]
+            del marks[reassignment.mark]
     return marks

@@ -106,20 +106,20 @@ class RequestQuery:
     """Look up and search request lifecycles in a `RequestHistory`."""
 
     def __init__(self, chronicle: RequestHistory) -> None:
-        self._chronicle = chronicle
+        self._history = chronicle
 
     def story(self, number: int) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
-        row = self._chronicle.row_of(number)
-        return None if row is None else self._story(row)
+        row = self._history.row_of(number)
+        return None if row is None else self._lifecycle(row)
 
     def with_id(self, transaction_id: str) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
-        return [self._story(row) for row in self._chronicle.rows_with(transaction_id)]
+        return [self._lifecycle(row) for row in self._history.rows_with(transaction_id)]
 
     def with_ids(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
         """Return the number of the first request with each of these ids, by faculty id and transaction id."""
-        history = self._chronicle
+        history = self._history
         return {
             (history.asker_of(row).faculty_id, transaction_id): history.decided[row]
             for transaction_id, rows in history.rows_by_id(transaction_ids).items() for row in reversed(rows)
@@ -140,88 +140,97 @@ class RequestQuery:
         program   a substring of the program's name, its name and section, or a further name, ignoring case and accents
         before    only requests with a smaller number
         """
-        history = self._chronicle
+        history = self._history
         rows = history.rows_until(history.seq if before is None else before - 1)
-        matching = self._matching(rows, faculty_ids, program, term, results)
-        return [self._story(row) for row in islice(matching, limit)]
+        matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
+        return [self._lifecycle(row) for row in islice(matching_rows, limit)]
 
-    def _matching(
+    def _matching_rows(
         self, rows: int, faculty_ids: Collection[int] | None, program: str | None, term: str | None,
         results: Collection[str] | None,
     ) -> Iterator[int]:  # fmt: skip
-        past, part = self._chronicle, plain(program or "")
+        history, search_text = self._history, plain(program or "")
         codes = {code for code, result in enumerate(RESULTS) if results is None or result in results}
 
         @cache
-        def names_of(asker: int) -> tuple[str, str]:
-            faculty_id, program_id, asked_as = past.askers.values[asker]
-            return plain(asked_as), plain(past.programs[faculty_id, program_id])
+        def names_of(requester: int) -> tuple[str, str]:
+            faculty_id, program_id, asked_as = history.askers.values[requester]
+            return plain(asked_as), plain(history.programs[faculty_id, program_id])
 
         @cache
-        def is_named(asker: int, group: str, also: tuple[str, ...]) -> bool:
+        def is_named(requester: int, group: str, also: tuple[str, ...]) -> bool:
             suffix = f" {plain(group)}" if group else ""
-            names = (*(name + suffix for name in names_of(asker)), *map(plain, also))
-            return any(part in name for name in names)
+            names = (*(name + suffix for name in names_of(requester)), *map(plain, also))
+            return any(search_text in name for name in names)
 
-        is_wanted = past.result[:rows].translate(bytes(code in codes for code in range(256)))
+        is_wanted = history.result[:rows].translate(bytes(code in codes for code in range(256)))
         row = rows
         while (row := is_wanted.rfind(1, 0, row)) >= 0:
-            asker, wish = past.asker[row], past.wish_of(row)
-            fit = wish.fit or ANY
-            is_own = faculty_ids is None or past.askers.values[asker].faculty_id in faculty_ids
-            if is_own and term in (None, wish.term) and (not part or is_named(asker, fit.group, fit.also)):
+            requester, parameters = history.asker[row], history.wish_of(row)
+            requirements = parameters.fit or ANY
+            is_wanted_faculty = faculty_ids is None or history.askers.values[requester].faculty_id in faculty_ids
+            if (
+                is_wanted_faculty
+                and term in (None, parameters.term)
+                and (not search_text or is_named(requester, requirements.group, requirements.also))
+            ):
                 yield row
 
-    def _story(self, row: int) -> RequestLifecycle:
-        past = self._chronicle
-        asker, wish, chosen, program = past.asker_of(row), past.wish_of(row), past.chosen(row), past.program_of(row)
-        names = past.terms[wish.term].catalog.names
-        result = RESULTS[past.result[row]]
-        ended = self._ending(row) if result in (RELEASED, CLOSED) else None
-        answered_seq = past.answered[row]
+    def _lifecycle(self, row: int) -> RequestLifecycle:
+        history = self._history
+        requester, parameters, selection, program = (
+            history.asker_of(row),
+            history.wish_of(row),
+            history.chosen(row),
+            history.program_of(row),
+        )
+        names = history.terms[parameters.term].catalog.names
+        result = RESULTS[history.result[row]]
+        ended = self._end_event(row) if result in (RELEASED, CLOSED) else None
+        answered_seq = history.answered[row]
         is_answered = result != DENIED and answered_seq and not (ended and ended.seq == answered_seq)
         return RequestLifecycle(
-            number=past.decided[row],
-            transaction_id=past.transaction_id(row),
+            number=history.decided[row],
+            transaction_id=history.transaction_id(row),
             result=result,
-            faculty_id=asker.faculty_id,
-            faculty=past.faculties[asker.faculty_id],
-            program_id=asker.program_id,
+            faculty_id=requester.faculty_id,
+            faculty=history.faculties[requester.faculty_id],
+            program_id=requester.program_id,
             program=program,
-            asked_as=None if asker.program == program else asker.program,
-            term=wish.term,
-            asked_classrooms=wish.classrooms,
-            asked_labs=wish.labs,
-            partial=wish.partial,
-            classrooms=names(chosen.classrooms),
-            labs=names(chosen.labs),
-            mobile=names(chosen.mobile),
-            decided=self._moment(past.decided[row]),
-            deadline_us=None if result == DENIED else past.deadline_us(row),
-            answered=self._moment(answered_seq) if is_answered else None,
+            asked_as=None if requester.program == program else requester.program,
+            term=parameters.term,
+            asked_classrooms=parameters.classrooms,
+            asked_labs=parameters.labs,
+            partial=parameters.partial,
+            classrooms=names(selection.classrooms),
+            labs=names(selection.labs),
+            mobile=names(selection.mobile),
+            decided=self._event_time(history.decided[row]),
+            deadline_us=None if result == DENIED else history.deadline_us(row),
+            answered=self._event_time(answered_seq) if is_answered else None,
             ended=ended,
-            fit=wish.fit,
-            now=names(tuple(sorted(past.corrected[row]))) if row in past.corrected else None,
-            corrections=list(self._corrections(row)) if row in past.corrected else (),
+            fit=parameters.fit,
+            now=names(tuple(sorted(history.corrected[row]))) if row in history.corrected else None,
+            corrections=list(self._corrections(row)) if row in history.corrected else (),
         )
 
     def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
-        history = self._chronicle
+        history = self._history
         ids = history.terms[history.wish_of(row).term].catalog.ids
         for seq, _, room, to in (move for move in history.moves if move.row == row):
             note = history.note(seq)
             assert note is not None, "a correction is stored as a note"
             room_id, to_id = "" if room is None else ids[room], None if to is None else ids[to]
-            yield CorrectionEvent(*self._moment(seq), note.actor, dict(note.body)["reason"], room_id, to_id)
+            yield CorrectionEvent(*self._event_time(seq), note.actor, dict(note.body)["reason"], room_id, to_id)
 
-    def _moment(self, seq: int) -> EventTime:
-        return EventTime(seq, self._chronicle.ts_us(seq))
+    def _event_time(self, seq: int) -> EventTime:
+        return EventTime(seq, self._history.ts_us(seq))
 
-    def _ending(self, row: int) -> EndEvent:
-        history = self._chronicle
-        when = self._moment(history.ended[row])
+    def _end_event(self, row: int) -> EndEvent:
+        history = self._history
+        end_time = self._event_time(history.ended[row])
         if RESULTS[history.result[row]] == RELEASED:
-            return EndEvent(*when, *history.release(row))
-        closing = history.note(when.seq)
-        assert closing is not None, "an allocation ends with a release or with its term"
-        return EndEvent(*when, closing.actor, None)
+            return EndEvent(*end_time, *history.release(row))
+        closing_event = history.note(end_time.seq)
+        assert closing_event is not None, "an allocation ends with a release or with its term"
+        return EndEvent(*end_time, closing_event.actor, None)
