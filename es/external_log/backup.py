@@ -104,7 +104,7 @@ class ExternalLogBackup(BackupRole):
                 return
             node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
-    def _fetch(self, after: LogHead, now_us: int) -> None:
+    def _fetch(self, after_head: LogHead, now_us: int) -> None:
         node = self.node
         self._fetch_us, self._fetch_position = now_us, node.chain.end_at_or_below(node.commit_seq)
         node.tell(

@@ -49,8 +49,8 @@ class ExternalLogPrimary(PrimaryRole):
 
     def copies_of(self, seq: int) -> int:
         """Return the number of disks known to store event `seq`: this server's and those of the external log."""
-        engine = self.peers.get(ENGINE)
-        return 1 + (self.engine_copies if engine is not None and engine.durable_seq >= seq else 0)
+        engine_progress = self.peers.get(ENGINE)
+        return 1 + (self.engine_copies if engine_progress is not None and engine_progress.durable_seq >= seq else 0)
 
     def _emit_beacon(self, now: ClockReading) -> None:
         """Send a heartbeat (`Beacon`), but only once this server's first batch of the epoch has committed."""

@@ -316,11 +316,11 @@ class LmdbLog(EventLog):
             _put_meta(txn, self._meta, _position_meta(new_state, self._writes + 1))
             _put_meta(txn, self._meta, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
 
-    def _grow(self, full: lmdb.MapFullError, write: LogWrite) -> None:
+    def _grow(self, map_full_error: lmdb.MapFullError, write: LogWrite) -> None:
         size = self._environment.info()["map_size"]
         map_bytes = size + max(min(size, GROWTH_BYTES), _whole_pages(sum(len(batch.data) for batch in write.batches)))
         if map_bytes > MAP_BYTES_MAX:
-            raise self._fail(full) from full
+            raise self._fail(map_full_error) from map_full_error
         self._environment.reader_check()  # a killed reader pins pages until its slot is cleared
         try:
             preallocate(self._path / DATA_FILE, map_bytes)
@@ -359,19 +359,19 @@ class LmdbLog(EventLog):
             except lmdb.MapResizedError:
                 self._environment.set_mapsize(0)
 
-    def _read_chunk(self, from_seq: int, after: Batch | None) -> Sequence[tuple[bytes, bytes]]:
-        """Read the next chunk of stored batches, starting after the batch `after` or, if that is None, at `from_seq`.
+    def _read_chunk(self, from_seq: int, previous_batch: Batch | None) -> Sequence[tuple[bytes, bytes]]:
+        """Read the next chunk of stored batches, starting after `previous_batch` or, if that is None, at `from_seq`.
 
-        The result is empty if a truncation has removed `after`.
+        The result is empty if a truncation has removed `previous_batch`.
         """
         chunk: list[tuple[bytes, bytes]] = []
         size = 0
         with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
-            if after is None:
+            if previous_batch is None:
                 has_more = self._seek_containing(cursor, from_seq)
             else:
-                has_more = cursor.set_key(_key.pack(after.first_seq))
-                has_more = has_more and cursor.value()[:HASH_BYTES] == after.hash and cursor.next()
+                has_more = cursor.set_key(_key.pack(previous_batch.first_seq))
+                has_more = has_more and cursor.value()[:HASH_BYTES] == previous_batch.hash and cursor.next()
             while has_more and len(chunk) < CHUNK_BATCHES_MAX and size < CHUNK_BYTES_MAX:
                 chunk.append(cursor.item())
                 size += len(chunk[-1][1])
@@ -413,8 +413,8 @@ class LmdbLog(EventLog):
             raise self._damage_error(f"its {name.decode()} does not match its hash")
         return value
 
-    def _damage_error(self, what: str) -> LogDamaged:
-        return damage_in(self._path, what)
+    def _damage_error(self, description: str) -> LogDamaged:
+        return damage_in(self._path, description)
 
 
 def damage_in(path: Path, what: str) -> LogDamaged:

@@ -205,13 +205,13 @@ class BackupRole:
 
     # -- repair
 
-    def _fetch(self, after: LogHead, now_us: int) -> None:
-        """Request the batches that follow `after` from the primary. Only the latest request is tracked."""
+    def _fetch(self, after_head: LogHead, now_us: int) -> None:
+        """Request the batches that follow `after_head` from the primary. Only the latest request is tracked."""
         if self.primary is None:
             return
         node = self.node
-        self._fetch_us, self._fetch_position = now_us, after
-        node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after.seq, after.hash))
+        self._fetch_us, self._fetch_position = now_us, after_head
+        node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after_head.seq, after_head.hash))
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
         """Store the batches fetched from the primary, replacing any local batches that conflict with them (R8).

@@ -85,8 +85,8 @@ class DigestComparer:
         The result may include this server. The digests come from the most recent point in the log at which a majority
         of all servers agreed and at least one disagreed.
         """
-        differing = self.differing()
-        if not differing:
+        differing_peers = self.differing()
+        if not differing_peers:
             return []
         for point in reversed(self._digests[self._own_name]):
             votes = {
@@ -96,5 +96,7 @@ class DigestComparer:
             }
             [(majority, count)] = Counter(votes.values()).most_common(1)
             if len(votes) > count > len(self._digests) / 2:
-                return [name for name in sorted((self._own_name, *differing)) if votes.get(name, majority) != majority]
+                return [
+                    name for name in sorted((self._own_name, *differing_peers)) if votes.get(name, majority) != majority
+                ]
         return []

@@ -660,8 +660,8 @@ class Replica:
             self._change_role("the epoch's first batch has committed")
 
     def _change_role(self, reason: str) -> None:
-        before, self.role = self.role, TRANSITIONS[self.role, reason]
-        self.node.out.append(RoleChanged(before, self.role, self.node.epoch, reason))
+        old_role, self.role = self.role, TRANSITIONS[self.role, reason]
+        self.node.out.append(RoleChanged(old_role, self.role, self.node.epoch, reason))
 
     def _halt(self, code: str, message: str) -> None:
         self.node.out.append(Halt(code, message))

@@ -206,11 +206,13 @@ def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
     contains. The result is the in-sync servers of the newest known record, plus those of any later proposal, which the
     witness may have accepted.
     """
-    newest = newest_known(known)
-    if newest is None:
+    newest_register = newest_known(known)
+    if newest_register is None:
         return set()
-    proposed = (disk.proposed for disk in known if disk.proposed is not None and disk.proposed.epoch > newest.epoch)
-    return {member for register in (newest, *proposed) for member in register.in_sync}
+    proposed = (
+        disk.proposed for disk in known if disk.proposed is not None and disk.proposed.epoch > newest_register.epoch
+    )
+    return {member for register in (newest_register, *proposed) for member in register.in_sync}
 
 
 def seeded(known: Collection[Register]) -> Register:
@@ -222,8 +224,8 @@ def seeded(known: Collection[Register]) -> Register:
 
     Raise ValueError if two records of the newest epoch differ, which means that the history has forked.
     """
-    newest = max(known, key=lambda register: register.epoch)
-    if any(register.epoch == newest.epoch and register != newest for register in known):
-        raise ValueError(f"found two different membership records (registers) for epoch {newest.epoch}")
+    newest_register = max(known, key=lambda register: register.epoch)
+    if any(register.epoch == newest_register.epoch and register != newest_register for register in known):
+        raise ValueError(f"found two different membership records (registers) for epoch {newest_register.epoch}")
     generation = max(register.witness_generation for register in known) + 1
-    return newest._replace(epoch=newest.epoch + 1, witness_generation=generation, author="")
+    return newest_register._replace(epoch=newest_register.epoch + 1, witness_generation=generation, author="")

@@ -257,9 +257,9 @@ def _possible_leaders(registers_by_member: dict[Member, KnownRegisters]) -> list
     for size in range(1, len(registers_by_member) + 1):
         for subset in combinations(registers_by_member, size):
             disks = [registers_by_member[member] for member in subset]
-            newest = newest_known(disks)
-            if newest is not None and may_have_changed(disks) <= set(subset):
-                leaders += ((member, newest) for member in newest.in_sync)
+            newest_register = newest_known(disks)
+            if newest_register is not None and may_have_changed(disks) <= set(subset):
+                leaders += ((member, newest_register) for member in newest_register.in_sync)
     return leaders
 
 

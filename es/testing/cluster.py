@@ -399,13 +399,13 @@ class SimulatedCluster(SimulatedWorld):
         self._restore_at_seq[node.name] = fold.seq + max(RESTORE_EVENTS, fold.seq // 8)
         if not all(hasattr(machine, "layout") for machine in fold.machines.values()):
             return  # an older application without snapshots
-        restored = fold.fresh()
+        restored_state = fold.fresh()
         try:
-            restore_copy(fold, restored)
+            restore_copy(fold, restored_state)
         except SnapshotUnusable as error:
             raise InvariantViolation("snapshot", f"{node.name}: {error}") from None
         if node.name != next(iter(self.nodes)):
-            node.replica.node.fold = restored
+            node.replica.node.fold = restored_state
 
     def _application_failed(self, node: SimulatedNode, failure: ApplicationFailed) -> None:
         """Fail the run. A real server would refuse the request and continue, which would hide the bug from tests."""
@@ -414,10 +414,10 @@ class SimulatedCluster(SimulatedWorld):
         )
 
     def _role_changed(self, node: SimulatedNode, change: RoleChanged) -> None:
-        before, after, epoch = change.before, change.after, change.epoch
-        self.note(f"{node.name} {before.value} -> {after.value} in epoch {epoch}: {change.reason}")
-        self.counts[f"{before.value} -> {after.value}"] += 1
-        if after is Role.OPENING:
+        old_role, new_role, epoch = change.before, change.after, change.epoch
+        self.note(f"{node.name} {old_role.value} -> {new_role.value} in epoch {epoch}: {change.reason}")
+        self.counts[f"{old_role.value} -> {new_role.value}"] += 1
+        if new_role is Role.OPENING:
             assert node.replica is not None
             self.checker.on_primary(node.name, epoch, node.replica)
 

@@ -82,8 +82,10 @@ class FaultCoverage(NamedTuple):
         """Return the count of every possible item by name, grouped under `transitions`, `faults` and `pairs`."""
         return {
             "transitions": {
-                f"{before.value} -> {TRANSITIONS[before, reason].value}: {reason}": self.transitions[before, reason]
-                for before, reason in POSSIBLE
+                f"{old_role.value} -> {TRANSITIONS[old_role, reason].value}: {reason}": self.transitions[
+                    old_role, reason
+                ]
+                for old_role, reason in POSSIBLE
             },
             "faults": {kind: self.faults[kind] for kind in KINDS},
             "pairs": {f"{first}, then {second}": self.pairs[first, second] for first, second in PAIRS},

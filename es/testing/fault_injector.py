@@ -240,8 +240,8 @@ class FaultInjector:
 
     def _isolate(self) -> int | None:
         name = self._pick_node()
-        others = [other for other in ("a", "b", WITNESS) if other != name]
-        return self._cut_links([link for other in others for link in ((name, other), (other, name))])
+        other_processes = [other for other in ("a", "b", WITNESS) if other != name]
+        return self._cut_links([link for other in other_processes for link in ((name, other), (other, name))])
 
     def _cut_links(self, links: list[tuple[str, str]]) -> int:
         duration_us = self._random_us(self.profile.cut_ms_max)

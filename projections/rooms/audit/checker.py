@@ -158,9 +158,9 @@ class _Term:
             del self.dated.bookings[transaction]
             return
         for room in allocation.single_rooms():
-            remaining = [other for other in self.shared.pop(room, ()) if other is not allocation]
-            if remaining:
-                self.shared[room] = remaining
+            other_allocations = [other for other in self.shared.pop(room, ()) if other is not allocation]
+            if other_allocations:
+                self.shared[room] = other_allocations
             else:
                 self.free.add(room)
 
@@ -279,16 +279,18 @@ class RoomsChecker:
                 term.dated.add(transaction, allocation.booking())
         return term.dated
 
-    def _correct_dated(self, term: _Term, corrected: events.Corrected, *, is_operator: bool) -> None:
-        dated = self._dated_occupancy(term)
-        amended = (
+    def _correct_dated(self, term: _Term, correction: events.Corrected, *, is_operator: bool) -> None:
+        occupancy = self._dated_occupancy(term)
+        amended_transactions = (
             []
             if is_operator
-            else [(amendment[0], transaction_id_of(amendment[1])) for amendment in corrected.amendments]
+            else [(amendment[0], transaction_id_of(amendment[1])) for amendment in correction.amendments]
         )
-        rooms_before = {transaction: dict(dated.bookings[transaction].rooms) for transaction in amended}
-        for transaction in sorted(dated.correct(corrected, term.rooms.order)):
-            booking = dated.bookings[transaction]
+        rooms_before = {
+            transaction: dict(occupancy.bookings[transaction].rooms) for transaction in amended_transactions
+        }
+        for transaction in sorted(occupancy.correct(correction, term.rooms.order)):
+            booking = occupancy.bookings[transaction]
             for room, times in booking.rooms.items() if transaction in rooms_before else ():
                 if times & ~rooms_before[transaction].get(room, 0) and not _is_open_to(term, room, transaction[0]):
                     self._report("actor", f"{name_of(transaction)} extends its use of the reserved room {room}")
@@ -303,19 +305,19 @@ class RoomsChecker:
             self._occupy(term, transaction, allocation)
             term.confirmed.put(transaction, allocation)
 
-    def _open_term(self, opened: events.TermOpened) -> None:
-        rooms = self._catalogs[opened.catalog_id]
-        if opened.term in self._term_names:
-            self._report("one-outcome", f"term {opened.term!r} is opened twice")
-        self._term_names.add(opened.term)
+    def _open_term(self, event: events.TermOpened) -> None:
+        rooms = self._catalogs[event.catalog_id]
+        if event.term in self._term_names:
+            self._report("one-outcome", f"term {event.term!r} is opened twice")
+        self._term_names.add(event.term)
         self._opened_seq = self.seq
-        self._terms[opened.number] = _Term(opened.term, opened.number, rooms, set(rooms.kinds))
+        self._terms[event.number] = _Term(event.term, event.number, rooms, set(rooms.kinds))
 
-    def _relist(self, relisted: events.TermRelisted) -> None:
-        term, rooms = self._terms[relisted.number], self._catalogs[relisted.catalog_id]
+    def _relist(self, event: events.TermRelisted) -> None:
+        term, rooms = self._terms[event.number], self._catalogs[event.catalog_id]
         old_catalog, term.rooms = term.rooms, rooms
-        names = {old_catalog.order[position]: rooms.order[position] for position in relisted.renamed}
-        term.names |= {old: names.get(new_name, new_name) for old, new_name in term.names.items()} | names
+        names = {old_catalog.order[position]: rooms.order[position] for position in event.renamed}
+        term.names |= {old_name: names.get(new_name, new_name) for old_name, new_name in term.names.items()} | names
         term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
         term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
         term.free = rooms.kinds.keys() - term.closed
@@ -339,19 +341,19 @@ class RoomsChecker:
             term.free.difference_update(allocation.single_rooms())
         self._check_conservation(term)
 
-    def _correct(self, corrected: events.Corrected) -> None:
+    def _correct(self, correction: events.Corrected) -> None:
         """Apply a correction: free all rooms of the affected allocations, then assign their new rooms."""
-        term = self._terms[corrected.number]
+        term = self._terms[correction.number]
         order, parts = term.rooms.order, term.rooms.parts
         moves_by_transaction: dict[Transaction, dict[str, str | None]] = {}
-        for faculty_id, request_id, position, to in map(events.Moved._make, corrected.changes):
+        for faculty_id, request_id, position, to in map(events.Moved._make, correction.changes):
             moves = moves_by_transaction.setdefault((faculty_id, transaction_id_of(request_id)), {})
             moves[order[position]] = None if to is None else order[to]
         for transaction in moves_by_transaction:
             term.free_rooms_of(transaction, term.confirmed[transaction])
         reopened, closed = (
             {part for position in positions for part in parts.get(order[position], (order[position],))}
-            for positions in (corrected.reopened, corrected.closed)
+            for positions in (correction.reopened, correction.closed)
         )
         term.free |= term.closed & reopened
         term.closed -= reopened
@@ -381,15 +383,15 @@ class RoomsChecker:
             term.confirmed.put(transaction, allocation)
         self._check_conservation(term)
 
-    def _changes_by_id(self, corrected: events.Corrected) -> tuple[Any, ...]:
-        order = self._terms[corrected.number].rooms.order
+    def _changes_by_id(self, correction: events.Corrected) -> tuple[Any, ...]:
+        order = self._terms[correction.number].rooms.order
         return tuple(
             (
                 change[0],
                 transaction_id_of(change[1]),
                 *("" if room is None else order[room] for room in (change[2], change[3])),
             )
-            for change in corrected.changes
+            for change in correction.changes
         )
 
     def _is_lab(self, term: _Term, room: str) -> bool:
@@ -420,10 +422,10 @@ class RoomsChecker:
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
-        elif (released := term.confirmed.take(transaction)) is None:
+        elif (released_allocation := term.confirmed.take(transaction)) is None:
             self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
         else:
-            term.free_rooms_of(transaction, released)
+            term.free_rooms_of(transaction, released_allocation)
             self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
             self._check_conservation(term)
@@ -569,22 +571,21 @@ def _renamed(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
     return tuple(_renamed(item, names) if isinstance(item, tuple) else names.get(item, item) for item in rooms)
 
 
-def _catalog_of(adopted: events.CatalogAdopted) -> _CheckerCatalog:
+def _catalog_of(event: events.CatalogAdopted) -> _CheckerCatalog:
     """Build the checker's catalog from a CatalogAdopted event, resolving indexes into its string table (`words`)."""
-    order = [row[0] for row in adopted.rooms]
-    kinds, parts = {row[0]: row[1] for row in adopted.rooms}, {}
-    if adopted.words:
-        offered_rows = [row for position, row in enumerate(adopted.rooms) if position not in adopted.missing]
-        kinds = {row[0]: adopted.words[row[1]] for row in offered_rows if not row[5]}
+    order = [row[0] for row in event.rooms]
+    kinds, parts = {row[0]: row[1] for row in event.rooms}, {}
+    if event.words:
+        offered_rows = [row for position, row in enumerate(event.rooms) if position not in event.missing]
+        kinds = {row[0]: event.words[row[1]] for row in offered_rows if not row[5]}
         parts = {row[0]: tuple(order[part] for part in row[5]) for row in offered_rows if row[5]}
     labs = {room for room, kind in kinds.items() if kind == "lab"}
     words = {
-        row[0]: {row[0], *_resolve_strings(adopted, (row[2], *(row[4] if adopted.words else ())))}
-        for row in adopted.rooms
+        row[0]: {row[0], *_resolve_strings(event, (row[2], *(row[4] if event.words else ())))} for row in event.rooms
     }
     labels: dict[str, Set[str]] = {room: {spelling(word) for word in texts} for room, texts in words.items()}
     owners: dict[str, set[int]] = {}
-    for faculty_id, _, positions in adopted.kept:
+    for faculty_id, _, positions in event.kept:
         for position in positions:
             owners.setdefault(order[position], set()).add(faculty_id)
     return _CheckerCatalog(
@@ -592,14 +593,14 @@ def _catalog_of(adopted: events.CatalogAdopted) -> _CheckerCatalog:
         kinds=kinds,
         parts=parts,
         labs=labs,
-        seats={row[0]: row[3] for row in adopted.rooms},
+        seats={row[0]: row[3] for row in event.rooms},
         labels=labels,
         owners=owners,
     )
 
 
-def _resolve_strings(adopted: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
-    return [adopted.words[word] if adopted.words else word for word in texts]
+def _resolve_strings(event: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
+    return [event.words[word] if event.words else word for word in texts]
 
 
 def _is_open_to(term: _Term, room: str, faculty_id: int) -> bool:

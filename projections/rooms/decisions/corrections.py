@@ -73,16 +73,16 @@ def correct(state: WriteModel, settings: DecisionSettings, command: Correct | Co
         )  # fmt: skip
         return ReadResult(invalid(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
-        corrected = _Correction(state, open_term, command).event()
+        event = _Correction(state, open_term, command).event()
     except CorrectionRefused as error:
         code, message = error.args
         return ReadResult(Result(transaction_id, commands.INVALID, code, cut(message)))
-    if not any((corrected.changes, corrected.closed, corrected.reopened, corrected.amendments, corrected.closures)):
+    if not any((event.changes, event.closed, event.reopened, event.amendments, event.closures)):
         return ReadResult(TermChangeResult(transaction_id, name))
-    if (refusal := lack_for_correction(state, settings.bounds, actor, corrected)) is not None:
+    if (refusal := lack_for_correction(state, settings.bounds, actor, event)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, corrected.changes))
-    return Accepted((events.correction_event(corrected, actor, request_id),), reply)
+    reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, event.changes))
+    return Accepted((events.correction_event(event, actor, request_id),), reply)
 
 
 def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[Change | PlacementChange, ...]:
@@ -104,19 +104,21 @@ def _missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[
 
     Rooms that served all its old meetings already serve the new ones.
     """
-    stored, before, after = section.stored, section.stored.hours, section.fit.times
-    new = Times.of(after)
+    outcome, old_hours, new_hours = section.stored, section.stored.hours, section.fit.times
+    new_times = Times.of(new_hours)
     if not section.original:
-        granted = stored.classrooms + stored.labs + stored.mobile
-        yield from ((None, new, room not in stored.classrooms) for room in granted)
+        granted_rooms = outcome.classrooms + outcome.labs + outcome.mobile
+        yield from ((None, new_times, room not in outcome.classrooms) for room in granted_rooms)
         return
-    added = new - unchanged_meetings(before, after)
-    in_breaks = scratch.in_effect(new, after) - scratch.in_effect(Times.of(before), before)
-    partial = [placement for placement in section.original if placement.times != Times.of(before)]
+    added_times = new_times - unchanged_meetings(old_hours, new_hours)
+    in_breaks = scratch.in_effect(new_times, new_hours) - scratch.in_effect(Times.of(old_hours), old_hours)
+    partial = [placement for placement in section.original if placement.times != Times.of(old_hours)]
     partial.sort(key=lambda placement: -placement.times.slot_count)
-    for (room, _, as_lab), placed in zip(partial, coverage(placement.times for placement in partial), strict=False):
-        if missing := added | (in_breaks - placed):
-            yield room, missing, as_lab
+    for (room, _, as_lab), placed_times in zip(
+        partial, coverage(placement.times for placement in partial), strict=False
+    ):
+        if missing_times := added_times | (in_breaks - placed_times):
+            yield room, missing_times, as_lab
 
 
 class _Correction:
@@ -135,25 +137,29 @@ class _Correction:
         self._requested = RequestedChanges(state, term, self._command)
 
     def event(self) -> events.Corrected:
-        requested, event = self._requested, self._closure_event()
+        requested_changes, event = self._requested, self._closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
         scratch = self._vacated(closures)
         self._keep_rooms(scratch)
         self._close(scratch, event, closures)
-        for step in requested.steps:
+        for step in requested_changes.steps:
             if not step.is_open:
                 step.result = [step.move]
                 if step.move.to is not None:
                     self._take(scratch, step.move.to, step.move.times, step.section.fit.times)
-        for section in requested.sections.values():
+        for section in requested_changes.sections.values():
             if section.is_amended:
                 self._apply_amendment(scratch, section)
-        failed = ReplacementSearch(self._catalog, scratch, requested.steps, may_split=self._may_split).run()
-        if failed := [step for step in failed if step.section.is_amended or not self._command.allow_unplaced]:
-            raise CorrectionRefused(commands.NOT_FREE, self._no_other_room(failed))
+        failed_steps = ReplacementSearch(
+            self._catalog, scratch, requested_changes.steps, may_split=self._may_split
+        ).run()
+        if failed_steps := [
+            step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
+        ]:
+            raise CorrectionRefused(commands.NOT_FREE, self._no_other_room(failed_steps))
         amendments = tuple(
             events.Amended(*section.key, section.fit.seats, section.fit.hours, section.fit.weeks)
-            for section in requested.sections.values() if section.fit != section.stored.fit
+            for section in requested_changes.sections.values() if section.fit != section.stored.fit
         )  # fmt: skip
         event = event._replace(changes=tuple(self._changes()), amendments=amendments)
         if len(msgpack.packb(event)) > ENTRY_BYTES_MAX:
@@ -166,7 +172,7 @@ class _Correction:
     def _closure_event(self) -> events.Corrected:
         """Return the event without changes and amendments, listing only rooms whose closure changes."""
         catalog, command, scope = self._catalog, self._command, self._requested.scope
-        closing, reopening = (
+        rooms_to_close, rooms_to_reopen = (
             [position_of(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens)
         )
         room_closures = [
@@ -174,27 +180,38 @@ class _Correction:
         ]
         if not all(Period(closure.hours, closure.weeks).is_valid for closure in room_closures):
             raise CorrectionRefused(commands.BAD_FIELD, "each closure (cierres) needs valid hours, weeks or both")
-        all_closing = catalog.mask((*closing, *(closure.room for closure in room_closures if closure.closes)))
-        if all_closing & catalog.mask((*reopening, *(closure.room for closure in room_closures if not closure.closes))):
+        all_closing = catalog.mask((*rooms_to_close, *(closure.room for closure in room_closures if closure.closes)))
+        if all_closing & catalog.mask(
+            (*rooms_to_reopen, *(closure.room for closure in room_closures if not closure.closes))
+        ):
             raise CorrectionRefused(commands.BAD_FIELD, "cannot both close (cierra) and reopen (abre) the same room")
 
         self._check_boundaries(
-            [*((room, scope) for room in (*closing, *reopening)), *map(_closure_times, room_closures)]
+            [*((room, scope) for room in (*rooms_to_close, *rooms_to_reopen)), *map(_closure_times, room_closures)]
         )
 
         def has_effect(room: int, closes: bool, times: Times) -> bool:
-            current = map(self._term.closed_times, positions_in(catalog.bits[room]))
-            return any(times - closure if closes else times & closure for closure in current)
+            current_closures = map(self._term.closed_times, positions_in(catalog.bits[room]))
+            return any(times - closure if closes else times & closure for closure in current_closures)
 
-        closed = tuple(room for room in closing if has_effect(room, True, scope))
-        reopened = tuple(room for room in reopening if has_effect(room, False, scope))
+        closed = tuple(room for room in rooms_to_close if has_effect(room, True, scope))
+        reopened = tuple(room for room in rooms_to_reopen if has_effect(room, False, scope))
         room_closures = [
             closure
             for closure in room_closures
             if has_effect(closure.room, closure.closes, Times.during([closure[2:]]))
         ]
         at = None if scope == ALWAYS or command.at is None else tuple(Period(*period) for period in command.at)
-        return events.Corrected(self._term.number, (), closed, reopened, command.reason, at, (), tuple(room_closures))
+        return events.Corrected(
+            number=self._term.number,
+            changes=(),
+            closed=closed,
+            reopened=reopened,
+            reason=command.reason,
+            at=at,
+            amendments=(),
+            closures=tuple(room_closures),
+        )
 
     def _check_boundaries(self, closures: Iterable[tuple[int, Times]]) -> None:
         boundaries = defaultdict[int, set[int]](set)
@@ -247,13 +264,13 @@ class _Correction:
 
     def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
-        merged: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
+        times_by_move: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
         for step in self._requested.steps:
             for room, to, times, as_lab in step.result:
                 if room != to:
                     key = step.section, room, to, as_lab and room is None
-                    merged[key] = merged.get(key, NEVER) | times
-        for (section, room, to, as_lab), times in merged.items():
+                    times_by_move[key] = times_by_move.get(key, NEVER) | times
+        for (section, room, to, as_lab), times in times_by_move.items():
             if times != move_during(section.placements, section.fit.times, room, to, self._requested.scope).times:
                 yield from (
                     events.PlacementMoved(*section.key, room, to, *period, as_lab) for period in times.periods()
@@ -268,10 +285,10 @@ class _Correction:
 
         Placements may merge into one that needs its room all week, which is more than each of them needed.
         """
-        after, scratch = allocations_after(event, self._state.placements), self._vacated(closures)
+        new_allocations, scratch = allocations_after(event, self._state.placements), self._vacated(closures)
         self._close(scratch, event, closures)
         for key, section in self._requested.sections.items():
-            for room, times, _ in after[key].placements if key in after else section.placements:
+            for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
                 self._take(scratch, room, times, section.fit.times)
 
     def _take(self, scratch: FreeRooms, room: int, times: Times, hours: Hours) -> None:
@@ -280,35 +297,42 @@ class _Correction:
 
     def _check_free(self, scratch: FreeRooms, rooms: int, position: int, times: Times, hours: Hours) -> None:
         """Refuse the correction, naming the occupant of the room at `position`, unless `rooms` are free at `times`."""
-        blocked = rooms & ~scratch.free_during(times, hours)
-        if not blocked:
+        blocked_rooms = rooms & ~scratch.free_during(times, hours)
+        if not blocked_rooms:
             return
         room, wanted_times = self._catalog.ids[position], scratch.in_effect(times, hours)
-        for allocation, other, placed in self._state.occupants(self._term):
-            if not self._catalog.bits[other] & blocked:
+        for allocation, other, placed_times in self._state.occupants(self._term):
+            if not self._catalog.bits[other] & blocked_rooms:
                 continue
-            staying, own_hours = placed, allocation.hours
+            staying_times, own_hours = placed_times, allocation.hours
             if (section := self._requested.sections.get((allocation.faculty_id, allocation.request_id))) is not None:
-                staying = next((placement.times for placement in section.staying() if placement.room == other), NEVER)
+                staying_times = next(
+                    (placement.times for placement in section.staying() if placement.room == other), NEVER
+                )
                 own_hours = section.fit.times
-            if staying and (ALWAYS in (times, staying) or scratch.in_effect(staying, own_hours).overlaps(wanted_times)):
+            if staying_times and (
+                ALWAYS in (times, staying_times) or scratch.in_effect(staying_times, own_hours).overlaps(wanted_times)
+            ):
                 program = self._state.programs[allocation.faculty_id, allocation.program_id]
                 text = cut(f"room {room} is not free: {allocation.verb} {program}")
                 values = {"room": room, "program": program}
                 raise CorrectionRefused(commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_TAKEN, values))
         raise CorrectionRefused(commands.NOT_FREE, f"room {room} is not free: it is closed, or assigned twice")
 
-    def _no_other_room(self, failed: Sequence[Step]) -> DetailedReason:
+    def _no_other_room(self, failed_steps: Sequence[Step]) -> DetailedReason:
         """Describe the first section without a room. If there are several, the value `sections` names them all."""
-        step = failed[0]
+        step = failed_steps[0]
         requirements, old_room = (
             replacement_fit(self._catalog, step),
             step.preferred if step.move.room is None else step.move.room,
         )
         program = self._state.programs[step.section.key[0], step.section.stored.program_id]
         room = "" if old_room is None else self._catalog.ids[old_room]
-        needs, instead = f" with {requirements}" if str(requirements) else "", f" instead of {room}" if room else ""
-        text = f"no other room{needs} is free{requirements.when} for {program}{instead}"
+        needs, instead_text = (
+            f" with {requirements}" if str(requirements) else "",
+            f" instead of {room}" if room else "",
+        )
+        text = f"no other room{needs} is free{requirements.when} for {program}{instead_text}"
         values = {
             "program": program,
             "room": room,
@@ -317,7 +341,7 @@ class _Correction:
         }
         names = [
             cut(section_name(self._state, key))
-            for key in dict.fromkeys(failed_step.section.key for failed_step in failed)
+            for key in dict.fromkeys(failed_step.section.key for failed_step in failed_steps)
         ]
         if len(names) > 1:
             text += f"; {len(names)} sections have none: {', '.join(names)}"

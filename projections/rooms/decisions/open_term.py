@@ -91,8 +91,8 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
             reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
             return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
         positions = tuple(sorted(map(term.catalog.ids.index, names)))
-        relisted = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
-        new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted, actor, request_id)]
+        relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
+        new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted_event, actor, request_id)]
     refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))

@@ -232,9 +232,9 @@ class RequestedChanges:
             section.levels = section.levels or coverage(placement.times for placement in section.placements)
             move = move._replace(times=requested_meetings - _times_with_rooms(section.levels, _granted_count(section)))
         if not move.times or (any(period) and move.times != requested_meetings):
-            when = "now" if scope == ALWAYS else "at these times now"
+            time_text = "now" if scope == ALWAYS else "at these times now"
             problem = f"has no room {change.room}" if change.room else "lacks no room"
-            raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} {problem} {when}")
+            raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} {problem} {time_text}")
         return move
 
     def _check_additions(self, section: AffectedAllocation) -> None:
@@ -248,8 +248,8 @@ class RequestedChanges:
             if step.move.room is not None and (step.is_open or step.move.to is not None)
         ]  # fmt: skip
         classrooms = len(section.stored.classrooms)
-        levels = coverage(placed for placed, _ in rooms)
-        classroom_levels = coverage(placed for placed, as_lab in rooms if not as_lab)
+        levels = coverage(placed_times for placed_times, _ in rooms)
+        classroom_levels = coverage(placed_times for placed_times, as_lab in rooms if not as_lab)
         for step in additions:
             _, to, times, _ = step.move
             if _times_with_rooms(levels, _granted_count(section)) & times:

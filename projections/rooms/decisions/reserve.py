@@ -131,13 +131,15 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
         return ReadResult(_unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
-    finished = [(owner, outcome) for owner in faculty_ids if (outcome := state.finished(owner, request_id)) is not None]
-    if len(finished) > 1:
+    finished_transactions = [
+        (owner, outcome) for owner in faculty_ids if (outcome := state.finished(owner, request_id)) is not None
+    ]
+    if len(finished_transactions) > 1:
         reason = "several faculties have used this transaction id; send faculty_id"
         return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
-    if not finished:
+    if not finished_transactions:
         return ReadResult(_unknown_result(transaction_id))
-    [(faculty_id, outcome)] = finished
+    [(faculty_id, outcome)] = finished_transactions
     return ReadResult(_result_of(state, transaction_id, faculty_id, outcome), outcome.seq)
 
 
@@ -217,12 +219,12 @@ def _conflict_result(command: Reserve, stored_values: _ComparedValues) -> ReadRe
         _flatten(_compared_values(command)),
         strict=True,
     )
-    reason = conflict_reason(field for field, old, new in pairs if old != new)
+    reason = conflict_reason(field for field, stored_value, sent_value in pairs if stored_value != sent_value)
     return ReadResult(invalid(command.transaction_id, commands.CONFLICT, reason))
 
 
-def _flatten(compared: _ComparedValues) -> tuple[object, ...]:
-    *values, requirements = compared
+def _flatten(compared_values: _ComparedValues) -> tuple[object, ...]:
+    *values, requirements = compared_values
     return *values, *all_fields(requirements)
 
 
@@ -285,8 +287,8 @@ def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome:
     catalog = state.catalog_at(term, outcome.seq)
     if outcome.ending == outcomes.CONFIRMED:
         names = catalog.names
-        requested = state.requested((faculty_id, request_id_of(transaction_id)), outcome)
-        requirements = None if requested == ANY else requested
+        original_requirements = state.requested((faculty_id, request_id_of(transaction_id)), outcome)
+        requirements = None if original_requirements == ANY else original_requirements
         result = _accepted_result(
             transaction_id, names(outcome.classrooms), names(outcome.labs), names(outcome.mobile), requirements
         )
@@ -422,8 +424,8 @@ def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: 
 
 def opening(state: WriteModel, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the events that open a term, on behalf of an operator or of the first request that names it."""
-    opened = event_of(events.TermOpened(term.name, term.number, term.catalog.catalog_id), actor, request_id)
-    return [*adopting(state, term.catalog, actor, request_id), opened]
+    opened_event = event_of(events.TermOpened(term.name, term.number, term.catalog.catalog_id), actor, request_id)
+    return [*adopting(state, term.catalog, actor, request_id), opened_event]
 
 
 def configured_dates(settings: DecisionSettings, term: Term, request_id: str | bytes) -> list[Event]:

@@ -251,8 +251,8 @@ class Catalog:
             renamed_room = room._replace(id=names.get(room.id, room.id), parts=parts)
             rooms.append(offered_rooms.pop(renamed_room.id, renamed_room))
         listed_ids = {room.id for room in listed.offered}
-        missing = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
-        return _validate_and_build((*rooms, *offered_rooms.values()), missing)
+        missing_positions = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
+        return _validate_and_build((*rooms, *offered_rooms.values()), missing_positions)
 
     def has_still(self, position: int, before: Catalog) -> bool:
         """Return whether the room at `position` in the older catalog `before` is still listed and unchanged.
@@ -318,10 +318,14 @@ def _sort_key(room: Room) -> tuple[bool, str, str]:
     return bool(room.parts), room.building, room.id
 
 
-def _rows(rooms: tuple[Room, ...], missing: frozenset[int]) -> CatalogRows:
+def _rows(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
-    is_plain = not missing and not any(room.labels or room.parts or room.kept_for for room in rooms)
-    return plain_rows(rooms) if is_plain and list(rooms) == sorted(rooms, key=_sort_key) else rows_of(rooms, missing)
+    is_plain = not missing_positions and not any(room.labels or room.parts or room.kept_for for room in rooms)
+    return (
+        plain_rows(rooms)
+        if is_plain and list(rooms) == sorted(rooms, key=_sort_key)
+        else rows_of(rooms, missing_positions)
+    )
 
 
 def _pack(rows: CatalogRows) -> bytes:
@@ -333,13 +337,13 @@ def _id_of(rows: CatalogRows) -> str:
     return sha256(_pack(rows)).hexdigest()[:32]
 
 
-def _validate_and_build(rooms: tuple[Room, ...], missing: frozenset[int]) -> Catalog:
-    if problems := [*_size_problems(rooms), *_join_problems(rooms, missing)]:
+def _validate_and_build(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Catalog:
+    if problems := [*_size_problems(rooms), *_join_problems(rooms, missing_positions)]:
         raise CatalogInvalid(problems)
-    rows = _rows(rooms, missing)
+    rows = _rows(rooms, missing_positions)
     if (size_bytes := len(_pack(rows))) > _CATALOG_BYTES_MAX:
         raise CatalogInvalid([f"the catalog is too large: {size_bytes} bytes, but the limit is {_CATALOG_BYTES_MAX}"])
-    return _build(rooms, missing, _id_of(rows))
+    return _build(rooms, missing_positions, _id_of(rows))
 
 
 def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
@@ -354,9 +358,9 @@ def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
         yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
 
 
-def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable[str]:
+def _join_problems(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Iterable[str]:
     """Yield an error message for each invalid joined room (a combination of rooms), ignoring removed rooms."""
-    offered_rooms = [room for position, room in enumerate(rooms) if position not in missing]
+    offered_rooms = [room for position, room in enumerate(rooms) if position not in missing_positions]
     single_rooms = {room.id: room for room in offered_rooms if not room.parts}
     for room in offered_rooms:
         if not room.parts:
@@ -370,7 +374,7 @@ def _join_problems(rooms: tuple[Room, ...], missing: frozenset[int]) -> Iterable
                 yield f"part {part!r} of joined room {room.id!r} is a {single_rooms[part].kind}, not a {room.kind}"
 
 
-def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) -> Catalog:
+def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_id: str) -> Catalog:
     ids = tuple(room.id for room in rooms)
     bits = _BITS[: len(rooms)]
     if is_joined := any(room.parts for room in rooms):
@@ -379,7 +383,9 @@ def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) ->
             sum(_BITS[position_by_id[part]] for part in room.parts) or bit
             for room, bit in zip(rooms, bits, strict=True)
         )
-    single_positions = [position for position, room in enumerate(rooms) if not room.parts and position not in missing]
+    single_positions = [
+        position for position, room in enumerate(rooms) if not room.parts and position not in missing_positions
+    ]
     all_rooms = sum(bits[position] for position in single_positions)
     labs = sum(bits[position] for position in single_positions if rooms[position].kind == LAB)
     kept_for: dict[int, int] = {}
@@ -400,7 +406,7 @@ def _build(rooms: tuple[Room, ...], missing: frozenset[int], catalog_id: str) ->
         labs_total=labs.bit_count(),
         buildings=tuple(_buildings(index, building_at, all_rooms, labs)),
         building_at=building_at,
-        missing=missing,
+        missing=missing_positions,
         is_joined=is_joined,
         kept=reduce(or_, kept_for.values(), 0),
         kept_for=kept_for,

@@ -90,15 +90,15 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
     importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
     """
-    removed, added = _removed_and_added(before, listed)
+    removed_rooms, added_rooms = _removed_and_added(before, listed)
     renames: dict[str, str] = {}
     for old_id, new_id in said:
-        if old_id in removed and new_id in added and new_id not in renames.values():
+        if old_id in removed_rooms and new_id in added_rooms and new_id not in renames.values():
             renames[old_id] = new_id
     numbers = {
-        (room.building, _room_number(room)): name for name, room in added.items() if name not in renames.values()
+        (room.building, _room_number(room)): name for name, room in added_rooms.items() if name not in renames.values()
     }
-    for old_id, room in removed.items():
+    for old_id, room in removed_rooms.items():
         if old_id not in renames and (building_and_number := (room.building, _room_number(room))) in numbers:
             renames[old_id] = numbers.pop(building_and_number)
     return renames
@@ -106,16 +106,16 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
 
 def perhaps_renamed(before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]) -> dict[str, str]:
     """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`renamed`)."""
-    removed, added = _removed_and_added(before, listed)
+    removed_rooms, added_rooms = _removed_and_added(before, listed)
     buildings = {room.building for room in listed.offered}
-    unmatched_rooms = {name: room for name, room in added.items() if name not in known.values()}
+    unmatched_rooms = {name: room for name, room in added_rooms.items() if name not in known.values()}
     renames: dict[str, str] = {}
-    for old_room in (removed[name] for name in rooms if name in removed and name not in known):
+    for old_room in (removed_rooms[name] for name in rooms if name in removed_rooms and name not in known):
         candidates = [
             name for name, room in unmatched_rooms.items()
             if room.kind == old_room.kind and (room.building == old_room.building or old_room.building not in buildings)
         ]  # fmt: skip
-        is_only_change = len(candidates) == len(removed) - len(known) == 1
+        is_only_change = len(candidates) == len(removed_rooms) - len(known) == 1
         matches = candidates if is_only_change else [name for name in candidates if _are_alike(old_room.id, name)]
         if matches:
             renames[old_room.id] = matches[0]
@@ -123,9 +123,9 @@ def perhaps_renamed(before: Catalog, listed: Catalog, known: Mapping[str, str], 
     return renames
 
 
-def _removed_and_added(before: Catalog, listed: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
+def _removed_and_added(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
     """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
-    old_rooms, new_rooms = ({room.id: room for room in catalog.offered} for catalog in (before, listed))
+    old_rooms, new_rooms = ({room.id: room for room in catalog.offered} for catalog in (old_catalog, new_catalog))
     return (
         {name: room for name, room in old_rooms.items() if name not in new_rooms},
         {name: room for name, room in new_rooms.items() if name not in old_rooms},

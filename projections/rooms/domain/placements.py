@@ -103,8 +103,8 @@ def unchanged_meetings(before: Hours, after: Hours) -> Times:
     """Return the meetings that an amendment from the times `before` to `after` leaves as they are."""
     if before == after:
         return Times.of(after)
-    common = in_order(set(meetings(before)) & set(meetings(after)))
-    return Times.of(common) & Times.of(before) & Times.of(after) if common else NEVER
+    common_hours = in_order(set(meetings(before)) & set(meetings(after)))
+    return Times.of(common_hours) & Times.of(before) & Times.of(after) if common_hours else NEVER
 
 
 def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placements:

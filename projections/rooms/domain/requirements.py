@@ -34,8 +34,8 @@ class Requirements(NamedTuple):
 
     def __str__(self) -> str:
         """Describe the capacity and required labels, as in `40 seats and projector`; empty if there are none."""
-        needed = [f"{self.seats} seats", *self.needs] if self.seats else self.needs
-        return " and ".join((", ".join(needed[:-1]), needed[-1])) if len(needed) > 1 else "".join(needed)
+        phrases = [f"{self.seats} seats", *self.needs] if self.seats else self.needs
+        return " and ".join((", ".join(phrases[:-1]), phrases[-1])) if len(phrases) > 1 else "".join(phrases)
 
     def told(self) -> dict[str, Any]:
         """Return the non-empty fields as a dict, with meeting times and weeks formatted as in messages."""

@@ -272,36 +272,36 @@ class RequestHistory:
             del self._active_rows[transaction]
         return row
 
-    def _apply_correction(self, corrected: events.Corrected) -> dict[str, Any]:
+    def _apply_correction(self, correction: events.Corrected) -> dict[str, Any]:
         """Apply a room correction, and return a summary of it for the event list (`NonRequestEvent.body`)."""
-        term = self.terms[self._term_names[corrected.number]]
+        term = self.terms[self._term_names[correction.number]]
 
         def current(transaction: tuple[int, str | bytes]) -> tuple[Requirements, Placements]:
             row = self._active_rows[transaction]
             return self.wish_of(row).fit or ANY, self.placements(row, self.seq)
 
         reassignments: list[tuple[int, RoomReassignment]] = []
-        for transaction, (requirements, placements, _) in allocations_after(corrected, current).items():
+        for transaction, (requirements, placements, _) in allocations_after(correction, current).items():
             reassignments += self._add_version(term, self._active_rows[transaction], requirements, placements)
         for room, reassignment in sorted(reassignments, key=lambda pair: pair[1].is_given):
             term.moved.setdefault(room, []).append(reassignment)
         moves = dict.fromkeys(
-            (self._active_rows[change[0], change[1]], change[2], change[3]) for change in corrected.changes
+            (self._active_rows[change[0], change[1]], change[2], change[3]) for change in correction.changes
         )
         self.moves += [MoveRecord(self.seq, *move) for move in moves]
         old_closures = term.closures_at(self.seq)
-        closures = closures_after(corrected, term.catalog, lambda room: old_closures.get(room, NEVER))
-        term.change_closures(self.seq, closures, closure_scopes(corrected, term.catalog))
+        closures = closures_after(correction, term.catalog, lambda room: old_closures.get(room, NEVER))
+        term.change_closures(self.seq, closures, closure_scopes(correction, term.catalog))
         closed, reopened = (
-            {closure[0] for closure in corrected.closures if closure[1] == closes} for closes in (True, False)
+            {closure[0] for closure in correction.closures if closure[1] == closes} for closes in (True, False)
         )
         counts = {
             "moved": len(moves),
-            "closed": len(corrected.closed) + len(closed),
-            "reopened": len(corrected.reopened) + len(reopened),
+            "closed": len(correction.closed) + len(closed),
+            "reopened": len(correction.reopened) + len(reopened),
         }
-        optional_fields = {"at": corrected.at, "amended": len(corrected.amendments)}
-        return {"term": term.name, **counts, "reason": corrected.reason} | {
+        optional_fields = {"at": correction.at, "amended": len(correction.amendments)}
+        return {"term": term.name, **counts, "reason": correction.reason} | {
             name: value for name, value in optional_fields.items() if value
         }
 
@@ -534,7 +534,7 @@ class RequestHistory:
 
     def marks_in(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
         """Return the occupants of one room after event `seq` as marks (see `TermRoomHistory`), oldest first."""
-        proposal_marks, ended = term.given.get(position, ()), self.ended
+        proposal_marks, ended_seqs = term.given.get(position, ()), self.ended
         end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.rows_until(seq))
         reassignments: Sequence[RoomReassignment] = term.moved.get(position, ())
         if reassignments:
@@ -545,7 +545,7 @@ class RequestHistory:
             )
         else:
             marks = self._latest_occupant(proposal_marks[end - 1 : end], reassignments)
-        return [mark for mark in marks if not 0 < ended[mark // 2] <= seq]
+        return [mark for mark in marks if not 0 < ended_seqs[mark // 2] <= seq]
 
     def holder(self, position: int, mark: int, seq: int) -> OccupiedRoom:
         """Describe a result of `marks_in`."""
@@ -594,9 +594,9 @@ class RequestHistory:
 
     def deadline_us(self, row: int) -> int:
         """Return the log time by which a proposal must be answered, including extensions for server outages."""
-        decided, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
-        extension_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided)
-        return self.ts_us(decided) + hold_us + extension_us
+        decided_seq, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
+        extension_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided_seq)
+        return self.ts_us(decided_seq) + hold_us + extension_us
 
     def _extended_us(self, seq: int) -> int:
         """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""

@@ -60,10 +60,10 @@ def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAme
         return []
     values = refusal.reason.values
 
-    def is_named(program: str, fit: Requirements) -> bool:
+    def is_named(program: str, requirements: Requirements) -> bool:
         if isinstance(sections := values.get("sections"), Sequence):
-            return f"{program} {fit.group}".rstrip() in sections
+            return f"{program} {requirements.group}".rstrip() in sections
         named_values = [values.get(name) for name in ("program", "hours", "weeks")]
-        return named_values == [program, hour_texts(fit.hours), week_texts(fit.weeks)]
+        return named_values == [program, hour_texts(requirements.hours), week_texts(requirements.weeks)]
 
     return [row for row in batch if row.amendment.hours is not None and is_named(row.program, row.fit)]

@@ -107,18 +107,20 @@ def _existing_requests(state: WriteModel, term: Term) -> Iterator[ExistingReques
     for key, outcome in state.confirmed(term):
         if outcome.hours:
             program, counts = state.programs[key[0], outcome.program_id], (outcome.asked_classrooms, outcome.asked_labs)
-            fit = state.requested(key, outcome)
-            original = ImportedRequest(0, transaction_id_of(key[1]), key[0], program, *counts, fit)
+            requirements = state.requested(key, outcome)
+            original = ImportedRequest(0, transaction_id_of(key[1]), key[0], program, *counts, requirements)
             yield ExistingRequest(original, outcome, names_of(program, outcome.fit))
 
 
-def _values(fit: Requirements) -> tuple[object, ...]:
-    return fit.seats, fit.hours, fit.weeks
+def _values(requirements: Requirements) -> tuple[object, ...]:
+    return requirements.seats, requirements.hours, requirements.weeks
 
 
 def _is_same_activity(row: Requirements, existing_request: Requirements) -> bool:
     """Return false for an exam and the weekly classes of its section, neither of which supersedes the other."""
-    fewer_weeks, more_weeks = sorted(fit.weeks.bit_count() or WEEKS_MAX for fit in (row, existing_request))
+    fewer_weeks, more_weeks = sorted(
+        requirements.weeks.bit_count() or WEEKS_MAX for requirements in (row, existing_request)
+    )
     return (
         fewer_weeks > EXAM_WEEKS_MAX
         or more_weeks <= EXAM_WEEKS_MAX
@@ -148,15 +150,15 @@ class _Matcher:
         pending = {
             index: row for index, row in self._rows.items() if index not in matches and self._is_new(row, retries)
         }
-        former = self._former(pending)
-        for index, former_requests in former.items():
+        former_by_row = self._former(pending)
+        for index, former_requests in former_by_row.items():
             amendable = [
                 existing_request
                 for existing_request in former_requests
                 if self._can_amend(pending[index], existing_request)
             ]
             matches[index] = RowMatch(None, former_requests, amendable[0] if amendable else None)
-        for former_requests in former.values():
+        for former_requests in former_by_row.values():
             for existing_request in former_requests:
                 self._unmatched.pop(existing_request.original.key, None)
         for index, existing_request in self._regrouped(pending):
@@ -169,11 +171,13 @@ class _Matcher:
 
     def _candidates(self, row: ImportedRequest) -> Sequence[ExistingRequest]:
         """Return the unmatched requests of a row's sections. Cross-listed sections may be of different faculties."""
-        fit, candidates = row.fit or ANY, {}
-        for name in sorted(names_of(row.program, fit)):
+        requirements, candidates = row.fit or ANY, {}
+        for name in sorted(names_of(row.program, requirements)):
             for existing_request in self._by_name.get(name, ()):
                 is_same_course = (
-                    existing_request.original.course == row.course or fit.also or existing_request.outcome.fit.also
+                    existing_request.original.course == row.course
+                    or requirements.also
+                    or existing_request.outcome.fit.also
                 )
                 if is_same_course and existing_request.original.key in self._unmatched:
                     candidates[existing_request.original.key] = existing_request
@@ -181,19 +185,19 @@ class _Matcher:
         other_requests = [
             existing_request
             for existing_request in candidates.values()
-            if _is_same_activity(fit, existing_request.outcome.fit)
+            if _is_same_activity(requirements, existing_request.outcome.fit)
         ]
         return other_requests if same_id_request is None else [same_id_request, *other_requests]
 
     def _unchanged(self, row: ImportedRequest, *, by_id: bool, replaces: bool) -> ExistingRequest | None:
-        fit = row.fit or ANY
+        requirements = row.fit or ANY
         for existing_request in self._candidates(row):
             # Equal requests without a section name may be parallel classes, unless an amendment made them equal.
-            is_certain = fit.group or replaces or existing_request.original.fit != existing_request.outcome.fit
+            is_certain = requirements.group or replaces or existing_request.original.fit != existing_request.outcome.fit
             is_match = existing_request.original.key == row.key if by_id else is_certain
             if (
                 is_match
-                and _values(fit) == _values(existing_request.outcome.fit)
+                and _values(requirements) == _values(existing_request.outcome.fit)
                 and self._can_amend(row, existing_request)
             ):
                 return existing_request
@@ -209,14 +213,17 @@ class _Matcher:
 
         Required features cannot be amended. New ones are acceptable only if the section stays in rooms that have them.
         """
-        fit, outcome = row.fit or ANY, existing_request.outcome
+        requirements, outcome = row.fit or ANY, existing_request.outcome
         is_same_size = (row.classrooms, row.labs) == (outcome.asked_classrooms, outcome.asked_labs)
-        if not is_same_size or names_of(row.program, fit) != existing_request.names & self._listed:
+        if not is_same_size or names_of(row.program, requirements) != existing_request.names & self._listed:
             return False
-        if set(fit.needs) <= set(outcome.fit.needs):
+        if set(requirements.needs) <= set(outcome.fit.needs):
             return True
-        suitable = suited(self._term.catalog, fit._replace(seats=0) if fit.seats == outcome.fit.seats else fit)
-        return fit.times == outcome.hours and all(suitable >> room & 1 for room in outcome.positions)
+        suitable = suited(
+            self._term.catalog,
+            requirements._replace(seats=0) if requirements.seats == outcome.fit.seats else requirements,
+        )
+        return requirements.times == outcome.hours and all(suitable >> room & 1 for room in outcome.positions)
 
     def _former(self, pending: _Rows) -> Mapping[int, Sequence[ExistingRequest]]:
         """Distribute the unmatched requests of each section among its changed rows, in file order.
@@ -237,14 +244,14 @@ class _Matcher:
                     for existing_request in candidates
                 }.values()
             )
-            fits = {index: pending[index].fit or ANY for index in indexes}
+            requirements_by_row = {index: pending[index].fit or ANY for index in indexes}
             is_surplus, unplaced = len(former_requests) > len(indexes), []
             for existing_request in former_requests:
                 rows = [index for index in indexes if existing_request in candidates_by_row[index]]
                 same_time_rows = [
                     index
                     for index in rows
-                    if fits[index].times == existing_request.outcome.hours and index not in former_by_row
+                    if requirements_by_row[index].times == existing_request.outcome.hours and index not in former_by_row
                 ]
                 if same_time_rows:
                     former_by_row[same_time_rows[0]].append(existing_request)
@@ -252,7 +259,8 @@ class _Matcher:
                     rows = [
                         index
                         for index in rows
-                        if fits[index].group and do_meet(existing_request.outcome.hours, fits[index].times)
+                        if requirements_by_row[index].group
+                        and do_meet(existing_request.outcome.hours, requirements_by_row[index].times)
                     ]
                 unplaced += [(existing_request, rows)] if rows and not same_time_rows else []
             for existing_request, rows in unplaced:
@@ -268,17 +276,17 @@ class _Matcher:
         listed_courses = {row.course for row in self._rows.values()}
         by_meeting = defaultdict[object, list[int]](list)
         for index, row in pending.items():
-            fit = row.fit or ANY
-            for meeting in meetings(fit.hours):
-                by_meeting[row.faculty_id, fit.group, fit.seats, meeting].append(index)
+            requirements = row.fit or ANY
+            for meeting in meetings(requirements.hours):
+                by_meeting[row.faculty_id, requirements.group, requirements.seats, meeting].append(index)
 
         def successor(existing_request: ExistingRequest, meeting: tuple[int, int]) -> int | None:
-            original, fit = existing_request.original, existing_request.outcome.fit
-            for index in by_meeting.get((original.faculty_id, fit.group, fit.seats, meeting), ()):
+            original, requirements = existing_request.original, existing_request.outcome.fit
+            for index in by_meeting.get((original.faculty_id, requirements.group, requirements.seats, meeting), ()):
                 row = pending[index]
                 has_words = {*original.program.split()} <= {*row.program.split()}
                 has_name = row.program == original.program if original.course in listed_courses else has_words
-                if has_name and do_meet(fit.times, (row.fit or ANY).times):
+                if has_name and do_meet(requirements.times, (row.fit or ANY).times):
                     return index
             return None
 
@@ -291,13 +299,13 @@ class _Matcher:
 
     def _left_over(self, row: ImportedRequest, current_request: ExistingRequest) -> Sequence[ExistingRequest]:
         """Return the requests that an interrupted import replaced with `current_request` but did not release."""
-        fit = row.fit or ANY
+        requirements = row.fit or ANY
         return [
             existing_request
             for existing_request in self._candidates(row)
-            if fit.group
+            if requirements.group
             and existing_request.outcome.seq < current_request.outcome.seq
-            and do_meet(existing_request.outcome.hours, fit.times)
+            and do_meet(existing_request.outcome.hours, requirements.times)
             and existing_request.names <= current_request.names
             and not self._can_amend(row, existing_request)
         ]

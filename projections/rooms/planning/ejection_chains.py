@@ -55,17 +55,17 @@ class _Chain:
     def __init__(self, assignment: Assignment, unmoved_sections: int) -> None:
         self._assignment, self._unmoved, self._attempts = assignment, unmoved_sections, 0
 
-    def place(self, pending: Sequence[int], placed: int, moves: int, displaced: int) -> bool:
+    def place(self, pending: Sequence[int], placed_sections: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
 
         At most `displaced` further sections may be displaced, of which `moves` may be unmoved allocations. The
-        sections that the chain has already `placed` stay where they are.
+        `placed_sections`, which the chain has already placed, stay where they are.
         """
         if not pending:
             return True
         assignment = self._assignment
         section, *other_sections = sorted(pending, key=lambda candidate: assignment.free_rooms(candidate).bit_count())
-        for moved_count, displaced_count, room in self._options(section, placed, moves, displaced):
+        for moved_count, displaced_count, room in self._options(section, placed_sections, moves, displaced):
             if self._attempts >= ATTEMPTS_MAX:
                 break
             self._attempts += 1
@@ -73,7 +73,7 @@ class _Chain:
             evicted_sections = assignment.displace(section, room)
             if self.place(
                 [*other_sections, *evicted_sections],
-                placed | 1 << section,
+                placed_sections | 1 << section,
                 moves - moved_count,
                 displaced - displaced_count,
             ):
@@ -81,7 +81,7 @@ class _Chain:
             assignment.rollback(savepoint)
         return False
 
-    def _options(self, section: int, placed: int, moves: int, displaced: int) -> list[tuple[int, int, int]]:
+    def _options(self, section: int, placed_sections: int, moves: int, displaced: int) -> list[tuple[int, int, int]]:
         """Return (allocations moved, sections displaced, room) for each room within the limits, cheapest first."""
         assignment = self._assignment
         free_rooms = assignment.free_rooms(section)
@@ -89,6 +89,6 @@ class _Chain:
         for room in positions_in(assignment.problem.candidates[section] & ~free_rooms if displaced else 0):
             blockers = assignment.blockers(section, room)
             moved_count, displaced_count = (blockers & self._unmoved).bit_count(), blockers.bit_count()
-            if moved_count <= moves and displaced_count <= displaced and not blockers & placed:
+            if moved_count <= moves and displaced_count <= displaced and not blockers & placed_sections:
                 options.append((moved_count, displaced_count, room))
         return sorted(options)

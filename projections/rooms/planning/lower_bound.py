@@ -58,8 +58,8 @@ def _augment(assignment: Assignment, matching: dict[int, int], section: int) -> 
     problem, reached_rooms = assignment.problem, 0
     previous: dict[int, int] = {}
     queue = [(section, NO_ROOM)]
-    for current, current_room in queue:
-        new_rooms = problem.single_rooms(problem.candidates[current]) & ~reached_rooms
+    for current_section, current_room in queue:
+        new_rooms = problem.single_rooms(problem.candidates[current_section]) & ~reached_rooms
         reached_rooms |= new_rooms
         for room in positions_in(new_rooms):
             previous[room] = current_room

@@ -127,8 +127,8 @@ class _Planner:
             ordered = Assignment(self._problem, enumerate(unordered.rooms))
             self._ordered_search(ordered).prioritize(self._earliest_first)
         ordered = self._with_moves(ordered, ignores_order=False)
-        best = max(self._with_moves(unordered, ignores_order=True), ordered, key=_assigned_count)
-        return best if self._ignore_order else ordered, _assigned_count(best)
+        best_assignment = max(self._with_moves(unordered, ignores_order=True), ordered, key=_assigned_count)
+        return best_assignment if self._ignore_order else ordered, _assigned_count(best_assignment)
 
     def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""

@@ -200,8 +200,8 @@ class ImportPreview:
         for (faculty_id, program_id), name in machine.inventory.programs.items():
             self._program_ids[faculty_id, name] = program_id
             self._names[faculty_id].add(name)
-        while due := machine.due(now_us, 1_000):
-            self._evolve(Accepted(due, None))
+        while due_events := machine.due(now_us, 1_000):
+            self._evolve(Accepted(due_events, None))
 
     def trials(
         self, wishes: Sequence[ImportedRequest], term: str, *, again: bool = False, replaces: bool = False
@@ -225,13 +225,15 @@ class ImportPreview:
         """
         planner = partial(plan_rooms, ignore_order=options.ignore_order, out_of_time=out_of_time, progress=progress)
         if earlier is not None and earlier.planned_rooms and not options.in_order:
-            resumed = self._copy()._run(wishes, term, options, planner, earlier.planned_rooms)
+            resumed_preview = self._copy()._run(wishes, term, options, planner, earlier.planned_rooms)
             if all(
-                row.has_room for earlier_row, row in zip(earlier.rows, resumed.rows, strict=True) if earlier_row.planned
+                row.has_room
+                for earlier_row, row in zip(earlier.rows, resumed_preview.rows, strict=True)
+                if earlier_row.planned
             ):
-                return resumed
+                return resumed_preview
             replanned = self.run(wishes, term, options, out_of_time, progress)
-            return replanned if replanned.assigned > resumed.assigned else resumed
+            return replanned if replanned.assigned > resumed_preview.assigned else resumed_preview
         if options.in_order or options.ignore_order or len(set(map(_is_section, wishes))) < 2:
             return self._run(wishes, term, options, planner)
         # Requests for several rooms are sent before the plan, so they could take the room of an earlier row.
@@ -348,8 +350,8 @@ class ImportPreview:
             similar_names = self._names[request.faculty_id].alike(request.program)
             self._program_id(request.faculty_id, request.program)
             match = matches.get(index, RowMatch())
-            former = tuple(allocation.superseded(open_term.catalog) for allocation in match.former)
-            row = PreviewRow(request, Result("", ""), False, 0, similar_names, former=former)
+            superseded_allocations = tuple(allocation.superseded(open_term.catalog) for allocation in match.former)
+            row = PreviewRow(request, Result("", ""), False, 0, similar_names, former=superseded_allocations)
             existing_request = match.unchanged or (match.amendable if options.replaces is not False else None)
             if existing_request is not None and (
                 existing_request is match.unchanged or existing_request.original.key not in used_keys
@@ -361,7 +363,7 @@ class ImportPreview:
                     )
                 )
             else:
-                is_new = bool(former) or request.key in used_keys
+                is_new = bool(superseded_allocations) or request.key in used_keys
                 rows.append(self._as_request(row, open_term, again=options.again, is_new=is_new))
         return rows
 
@@ -422,11 +424,11 @@ class ImportPreview:
                     (None, None) if requirements.times == outcome.hours else (requirements.hours, requirements.weeks)
                 )
                 amendment = Amendment(row.wish.faculty_id, row.wish.transaction_id, requirements.seats, *times)
-                amended = outcome.fit._replace(
+                amended_requirements = outcome.fit._replace(
                     seats=requirements.seats, hours=requirements.hours, weeks=requirements.weeks
                 )
                 group = groups[row.wish.faculty_id if by_faculty else None]
-                group[index] = RowAmendment(amendment, row.request.program, amended)
+                group[index] = RowAmendment(amendment, row.request.program, amended_requirements)
         batches: list[Sequence[Amendment]] = []
         for group in groups.values():
             result = amend_in_batches(list(group.values()), lambda batch: self._correct(term, amendments=tuple(batch)))
@@ -457,9 +459,14 @@ class ImportPreview:
                 self._reserve(row.request, None, term)
                 remaining_uses.subtract(allocation for allocation in row.replaced)
                 steps.append(
-                    (index, released := [allocation for allocation in row.replaced if not remaining_uses[allocation]])
+                    (
+                        index,
+                        allocations_to_release := [
+                            allocation for allocation in row.replaced if not remaining_uses[allocation]
+                        ],
+                    )
                 )
-                for allocation in released:
+                for allocation in allocations_to_release:
                     release = Release(
                         allocation.transaction_id, allocation.faculty_id, faculty_actor(allocation.faculty_id), ""
                     )
@@ -552,7 +559,7 @@ class ImportPreview:
             request = successor
         return request
 
-    def _decide_request(self, request: ImportedRequest, planned: str | None, term: str) -> Decision:
+    def _decide_request(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Decision:
         reserve = Reserve(
             transaction_id=request.transaction_id,
             faculty_id=request.faculty_id,
@@ -563,12 +570,12 @@ class ImportPreview:
             classrooms=request.classrooms,
             labs=request.labs,
             fit=request.fit,
-            planned=planned,
+            planned=planned_room_id,
         )
         return self._machine.decide(reserve, self._now_us)
 
-    def _reserve(self, request: ImportedRequest, planned: str | None, term: str) -> Result:
-        decision = self._decide_request(request, planned, term)
+    def _reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
+        decision = self._decide_request(request, planned_room_id, term)
         self._evolve(decision)
         if isinstance(decision.answer, Proposal):
             decision = self._machine.decide(

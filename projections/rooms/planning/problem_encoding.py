@@ -55,11 +55,15 @@ class PlanningProblem:
             [other for other in positions_in(parts | self.joined) if self.parts[other] & parts] for parts in self.parts
         ]
 
-    def _encode_sections(self, rooms: TermRooms, new: Sequence[Section], movable: Sequence[MovableAllocation]) -> None:
+    def _encode_sections(
+        self, rooms: TermRooms, new_sections: Sequence[Section], movable: Sequence[MovableAllocation]
+    ) -> None:
         renumbered = cache(self._renumbered)
-        self.sections = [*new, *(allocation.section for allocation in movable)]
-        self.homes = {index: self.numbers[allocation.room] for index, allocation in enumerate(movable, len(new))}
-        choices = [*map(rooms.available, new), *(_destinations(rooms, allocation) for allocation in movable)]
+        self.sections = [*new_sections, *(allocation.section for allocation in movable)]
+        self.homes = {
+            index: self.numbers[allocation.room] for index, allocation in enumerate(movable, len(new_sections))
+        }
+        choices = [*map(rooms.available, new_sections), *(_destinations(rooms, allocation) for allocation in movable)]
         self.candidates = [renumbered(choice) for choice in choices]
         self.levels = [
             [renumbered(level) for level in rooms.ranked(section, choice)]

@@ -128,10 +128,10 @@ class _Exchanges:
             for building_rooms in self._rooms_by_building.values()
             if all(candidates[section] & building_rooms for section in course.sections)
         ]
-        for inside in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
+        for building_rooms in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
             cost_before = self.total
-            sections_elsewhere = [section for section in course.sections if not inside >> rooms[section] & 1]
-            is_placed = all(self._move_into(section, inside) for section in sections_elsewhere)
+            sections_elsewhere = [section for section in course.sections if not building_rooms >> rooms[section] & 1]
+            is_placed = all(self._move_into(section, building_rooms) for section in sections_elsewhere)
             if self._commit_if(is_placed and self.total < cost_before):
                 return
 
@@ -147,7 +147,7 @@ class _Exchanges:
         `rooms` are in order of cost. Return false if that fails or no room costs less than `limit`; the caller must
         then undo the changes.
         """
-        assignment, best = self._assignment, NO_ROOM
+        assignment, best_room = self._assignment, NO_ROOM
         for room in rooms:
             blockers = assignment.blockers(section, room)
             if blockers.bit_count() > displaced_max or blockers & self._pinned:
@@ -161,13 +161,13 @@ class _Exchanges:
                 cost += self._cost_of_leaving(other, next(self._best_first(other, free_rooms)))
             else:
                 if limit is None or cost < limit:
-                    best, limit = room, cost
-        if best == NO_ROOM:
+                    best_room, limit = room, cost
+        if best_room == NO_ROOM:
             return False
-        displaced = list(positions_in(assignment.blockers(section, best)))
+        displaced = list(positions_in(assignment.blockers(section, best_room)))
         for other in displaced:
             self._put(other, NO_ROOM)
-        self._put(section, best)
+        self._put(section, best_room)
         for other in displaced:
             if not (free_rooms := assignment.free_rooms(other)):
                 return False

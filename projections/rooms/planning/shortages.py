@@ -28,8 +28,8 @@ def full_slots(assignment: Assignment, catalog: Catalog) -> Sequence[FullSlot]:
             if hall_set.sections >> section & 1
         ]
         if containing_sets:
-            smallest = min(containing_sets, key=lambda hall_set: (hall_set.rooms.bit_count(), -hall_set.shortage))
-            selected_sets.setdefault((smallest.sections, smallest.rooms), smallest)
+            smallest_set = min(containing_sets, key=lambda hall_set: (hall_set.rooms.bit_count(), -hall_set.shortage))
+            selected_sets.setdefault((smallest_set.sections, smallest_set.rooms), smallest_set)
     return sorted(
         (_to_full_slot(problem, catalog, hall_set) for hall_set in selected_sets.values()), key=lambda slot: slot.hours
     )
@@ -38,19 +38,24 @@ def full_slots(assignment: Assignment, catalog: Catalog) -> Sequence[FullSlot]:
 def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet) -> FullSlot:
     """Describe a Hall set, with the whole period during which all its sections meet."""
     members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
-    requirements = [problem.sections[member].fit for member in members]
+    member_requirements = [problem.sections[member].fit for member in members]
     overlapping_meetings = [
-        (start, end) for fit in requirements for start, end in meetings(fit.times) if start <= moment < end
+        (start, end)
+        for requirements in member_requirements
+        for start, end in meetings(requirements.times)
+        if start <= moment < end
     ]
-    week_masks = [weeks for fit in requirements if (weeks := weeks_in(fit.times))]
+    week_masks = [weeks for requirements in member_requirements if (weeks := weeks_in(requirements.times))]
     period = max(start for start, _ in overlapping_meetings), min(end for _, end in overlapping_meetings)
-    common_needs = set.intersection(*({spelling(need) for need in fit.needs} for fit in requirements))
+    common_needs = set.intersection(
+        *({spelling(need) for need in requirements.needs} for requirements in member_requirements)
+    )
     new_sections = [member for member in members if member not in problem.homes]
     return FullSlot(
         hours=in_weeks(period, reduce(and_, week_masks) if week_masks else 0),
         rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(hall_set.rooms)))),
         sections=new_sections,
         allocated=len(members) - len(new_sections),
-        seats=min(fit.seats for fit in requirements),
-        needs=[need for need in requirements[0].needs if spelling(need) in common_needs],
+        seats=min(requirements.seats for requirements in member_requirements),
+        needs=[need for need in member_requirements[0].needs if spelling(need) in common_needs],
     )

@@ -165,15 +165,15 @@ def best_fit(
     classroom_pool = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
     lab_pool = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
     real_labs = lab_pool.best(labs, index.everywhere)
-    needed = classrooms + labs - len(real_labs)
-    rooms = classroom_pool.best(needed, index.everywhere)
-    if len(rooms) < needed:
+    classrooms_needed = classrooms + labs - len(real_labs)
+    rooms = classroom_pool.best(classrooms_needed, index.everywhere)
+    if len(rooms) < classrooms_needed:
         if not partial or not (rooms or real_labs):
             return None
         classrooms = min(classrooms, len(rooms))
-    best: Sequence[Sequence[_Ranked]] = rooms, real_labs
-    best = _in_one_building(catalog, fit, (classroom_pool, lab_pool), best) or best
-    chosen_classrooms, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best)
+    best_rooms: Sequence[Sequence[_Ranked]] = rooms, real_labs
+    best_rooms = _in_one_building(catalog, fit, (classroom_pool, lab_pool), best_rooms) or best_rooms
+    chosen_classrooms, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best_rooms)
     return RoomSelection(chosen_classrooms[:classrooms], chosen_labs, chosen_classrooms[classrooms:])
 
 
@@ -208,29 +208,29 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
 def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_seats: bool) -> RoomSelection | None:
     """Apply the criteria of `best_fit` to a request for one room, without searching every building."""
     labs = next(filter(None, (level & index.labs for level in levels)), 0) if is_lab else 0
-    best = labs or next(filter(None, (level & ~index.labs for level in levels)), 0)
-    if not best:
+    best_rooms = labs or next(filter(None, (level & ~index.labs for level in levels)), 0)
+    if not best_rooms:
         return None
     if is_by_seats:
-        next_capacity_index = bisect_left(index.with_seats, True, key=lambda rooms: bool(best & ~rooms))
-        best &= ~index.with_seats[next_capacity_index] if next_capacity_index < len(index.with_seats) else -1
-    best = next(rooms for area in index.buildings if (rooms := best & area.rooms))
-    room = ((best & -best).bit_length() - 1,)
+        next_capacity_index = bisect_left(index.with_seats, True, key=lambda rooms: bool(best_rooms & ~rooms))
+        best_rooms &= ~index.with_seats[next_capacity_index] if next_capacity_index < len(index.with_seats) else -1
+    best_rooms = next(rooms for area in index.buildings if (rooms := best_rooms & area.rooms))
+    room = ((best_rooms & -best_rooms).bit_length() - 1,)
     if not is_lab:
         return RoomSelection(room, (), ())
     return RoomSelection((), room, ()) if labs else RoomSelection((), (), room)
 
 
 def _in_one_building(
-    catalog: Catalog, requirements: Requirements, pools: Sequence[_RoomPool], best: Sequence[Sequence[_Ranked]]
+    catalog: Catalog, requirements: Requirements, pools: Sequence[_RoomPool], overall_best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
-    """Return a selection within one building that is as good as the overall `best`, or None if there is none."""
-    best_levels = [[level for level, _ in ranked] for ranked in best]
+    """Return a selection within one building that is as good as `overall_best`, or None if there is none."""
+    best_levels = [[level for level, _ in ranked] for ranked in overall_best]
     best_selection, fewest_seats = None, 0
     for area in index_of(catalog).buildings:
-        if not all(pool.has(len(ranked), area) for pool, ranked in zip(pools, best, strict=True)):
+        if not all(pool.has(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)):
             continue
-        rooms = [pool.best(len(ranked), area) for pool, ranked in zip(pools, best, strict=True)]
+        rooms = [pool.best(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)]
         if [[level for level, _ in ranked] for ranked in rooms] != best_levels:
             continue
         if not requirements.seats:

@@ -100,7 +100,9 @@ class Allocation:
         self.classrooms, self.labs, self.mobile = (
             [names.get(room, room) for room in rooms] for rooms in (self.classrooms, self.labs, self.mobile)
         )
-        self.placements = tuple(RoomPlacement(names.get(room, room), when) for room, when in self.placements)
+        self.placements = tuple(
+            RoomPlacement(names.get(room, room), dated_times) for room, dated_times in self.placements
+        )
 
     def has(self, room: str) -> bool:
         """Return whether the allocation includes `room`."""
@@ -249,20 +251,20 @@ class AllocationHistory:
 
     def rooms_in_use(self, term: str) -> tuple[int, int]:
         """Count a term's classrooms and labs that have an allocation. Unlike `use`, a shared room counts once."""
-        catalog, allocated = self._history.terms[term].catalog, self._allocated_rooms(term)
+        catalog, selections = self._history.terms[term].catalog, self._allocated_rooms(term)
 
         def distinct(positions: set[int]) -> int:
             rooms = [catalog.rooms[position] for position in positions]
             return len({part for room in rooms for part in room.parts or (room.id,)})
 
         return (
-            distinct({position for rooms in allocated for position in rooms.classrooms + rooms.mobile}),
-            distinct({position for rooms in allocated for position in rooms.labs}),
+            distinct({position for rooms in selections for position in rooms.classrooms + rooms.mobile}),
+            distinct({position for rooms in selections for position in rooms.labs}),
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
-        results, released = self._history.result, RESULTS.index(store.RELEASED)
-        return [self._room_versions(row)[-1].rooms for row in self._rows.get(term, ()) if results[row] != released]
+        results, released_code = self._history.result, RESULTS.index(store.RELEASED)
+        return [self._room_versions(row)[-1].rooms for row in self._rows.get(term, ()) if results[row] != released_code]
 
     def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
@@ -296,8 +298,10 @@ class AllocationHistory:
         """Return an allocation's rooms at its confirmation and after each correction."""
         history, versions = self._history, self._history.versions.get(row, ())
         original = versions[0].placements if versions else ()
-        requested = history.wish_at(row, 0).fit if versions else None
-        versions_of_rooms = [_AllocationVersion(history.answered[row], history.chosen(row), original, requested)]
+        original_requirements = history.wish_at(row, 0).fit if versions else None
+        versions_of_rooms = [
+            _AllocationVersion(history.answered[row], history.chosen(row), original, original_requirements)
+        ]
         for seq, _, placements in versions[1:]:
             catalog = history.terms[history.wish_of(row).term].catalog_at(seq)
             rooms = RoomSelection(*selection_of(catalog, placements))
@@ -314,9 +318,9 @@ class AllocationHistory:
             versions_of_rooms.append(_AllocationVersion(ended_seq, _NO_ROOMS))
         for seq in term.relisted_seqs:
             index = sum(version.seq < seq for version in versions_of_rooms)
-            relisted = versions_of_rooms[index - 1]._replace(seq=seq)
-            if relisted.names(term) != versions_of_rooms[index - 1].names(term):
-                versions_of_rooms.insert(index, relisted)
+            relisted_version = versions_of_rooms[index - 1]._replace(seq=seq)
+            if relisted_version.names(term) != versions_of_rooms[index - 1].names(term):
+                versions_of_rooms.insert(index, relisted_version)
         return versions_of_rooms
 
     def _actor_and_reason(self, seq: int) -> tuple[str, str | None]:

@@ -74,24 +74,27 @@ class Availability:
 
     def on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
-        used, closed = self._by_hour(self._used, day), self._by_hour(self._closed, day)
+        used_by_hour, closed_by_hour = self._by_hour(self._used, day), self._by_hour(self._closed, day)
         free = [
             self.catalog.every & ~(used_rooms | closed_rooms)
-            for used_rooms, closed_rooms in zip(used, closed, strict=True)
+            for used_rooms, closed_rooms in zip(used_by_hour, closed_by_hour, strict=True)
         ]
         rooms_used_all_day = self.catalog.every
-        for rooms in used:
+        for rooms in used_by_hour:
             rooms_used_all_day &= rooms
-        busy_hours = [*USUAL_HOURS, *(hour for hour, rooms in enumerate(used) if rooms & ~rooms_used_all_day)]
+        busy_hours = [*USUAL_HOURS, *(hour for hour, rooms in enumerate(used_by_hour) if rooms & ~rooms_used_all_day)]
         positions = sorted(positions_in(self.catalog.every), key=lambda position: in_order(self.catalog.ids[position]))
         by_building: defaultdict[str, list[int]] = defaultdict(list)
         for position in positions:
             by_building[self.catalog.rooms[position].building].append(position)
         names = sorted(by_building, key=lambda name: (-len(by_building[name]), in_order(name)))
         return DayAvailability(
-            day, range(min(busy_hours), max(busy_hours) + 1), self._hourly(None, positions, free),
-            [self._hourly(name, by_building[name], free) for name in names], [rooms.bit_count() for rooms in used],
-        )  # fmt: skip
+            day,
+            range(min(busy_hours), max(busy_hours) + 1),
+            self._hourly(None, positions, free),
+            [self._hourly(name, by_building[name], free) for name in names],
+            [rooms.bit_count() for rooms in used_by_hour],
+        )
 
     def _by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
         week = ALL_WEEKS if self.calendar is None else week_set([self.calendar.week_of(day)])

@@ -253,10 +253,10 @@ def _rerun_policy(
 _NO_ROOMS: Final = RoomSelection((), (), ())
 
 
-def _result_code(selection: RoomSelection, missing: int) -> str:
+def _result_code(selection: RoomSelection, missing_count: int) -> str:
     if selection == _NO_ROOMS:
         return NOT_ENOUGH
-    if missing:
+    if missing_count:
         return FEWER
     return MOBILE if selection.mobile else WHOLE
 

@@ -28,7 +28,7 @@ class Occupancy:
         self.waiting: set[int] = set()
         examples: dict[Hashable, OccupiedRoom] = {}
         masks: dict[Hashable, int] = {}
-        parameters, parameter_indexes, answered, corrected = (
+        parameters, parameter_indexes, answered_seqs, versions_by_row = (
             history.wishes.values,
             history.wish,
             history.answered,
@@ -41,14 +41,14 @@ class Occupancy:
                 requirements = parameters[parameter_indexes[row]].fit
                 key = (
                     (position, row, None)
-                    if row in corrected
+                    if row in versions_by_row
                     else requirements and (requirements.hours, requirements.weeks)
                 )
                 if key in masks:
                     masks[key] |= bits
                 else:
                     masks[key], examples[key] = bits, history.holder(position, mark, seq)
-                if not 0 < answered[row] <= seq:
+                if not 0 < answered_seqs[row] <= seq:
                     self.waiting.add(row)
         self.groups = [OccupantGroup(examples[key], rooms) for key, rooms in masks.items()]
 

@@ -83,12 +83,12 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
         for section in query.over_capacity()
         if (pending_section := _over_capacity_section(section, availability, remaining_times))
     ]
-    current = (
+    upcoming_sections = (
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
     )
     sections = [
         pending_section._replace(when=_without_past_dates(pending_section.when, remaining_times))
-        for pending_section in current
+        for pending_section in upcoming_sections
     ]
     sections.sort(
         key=lambda pending_section: (
@@ -101,9 +101,9 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
     return PendingDecisions(tuple(sections), tuple(_closures(query, remaining_times)))
 
 
-def _without_past_dates(when: DatedTimes, remaining_times: Times) -> DatedTimes:
+def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> DatedTimes:
     """Drop past dates, unless the times cover the whole term and are therefore shown without dates."""
-    return when if when.is_whole else when._replace(stored=when.stored & remaining_times)
+    return dated_times if dated_times.is_whole else dated_times._replace(stored=dated_times.stored & remaining_times)
 
 
 def open_denials(history: RequestHistory, term: str) -> list[int]:
@@ -149,10 +149,10 @@ def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int)
     return overlapping or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
 
 
-def _are_of_one_import(history: RequestHistory, earlier: int, later: int) -> bool:
+def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
     """Estimate whether two requests were imported together. The log does not record imports."""
-    gap_us = history.ts_us(history.decided[later]) - history.ts_us(history.decided[earlier])
-    ids = map(history.transaction_id, (earlier, later))
+    gap_us = history.ts_us(history.decided[later_row]) - history.ts_us(history.decided[earlier_row])
+    ids = map(history.transaction_id, (earlier_row, later_row))
     return gap_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))
 
 
@@ -188,7 +188,7 @@ def _denied_section(history: RequestHistory, row: int, availability: Availabilit
     )
 
 
-def _pending_section(kind: str, section: PlacedSection, when: DatedTimes) -> PendingSection:
+def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes) -> PendingSection:
     return PendingSection(
         kind=kind,
         request=section.request,
@@ -196,13 +196,13 @@ def _pending_section(kind: str, section: PlacedSection, when: DatedTimes) -> Pen
         faculty_id=section.faculty_id,
         name=section.names[0],
         fit=section.fit,
-        when=when,
+        when=dated_times,
     )
 
 
 def _unplaced_section(section: PlacedSection, remaining_times: Times) -> PendingSection:
     assert section.unplaced is not None
-    has_room = any(when.times.overlaps(remaining_times) for _, when in section.placements)
+    has_room = any(dated_times.times.overlaps(remaining_times) for _, dated_times in section.placements)
     return _pending_section(SOME_DATES if has_room else NO_ROOM, section, section.unplaced)
 
 
@@ -224,8 +224,8 @@ def _over_capacity_section(
 
 def _closures(query: PlacementQuery, remaining_times: Times) -> Iterator[PendingClosure]:
     rooms_by_closure: defaultdict[tuple[DatedTimes, str], list[str]] = defaultdict(list)
-    for room, when, _, reason in query.closures():
-        if when.times.overlaps(remaining_times):
-            rooms_by_closure[_without_past_dates(when, remaining_times), reason].append(room)
-    for when, reason in sorted(rooms_by_closure, key=lambda key: key[0].occurrences()[:1]):
-        yield PendingClosure(tuple(rooms_by_closure[when, reason]), when, reason)
+    for room, dated_times, _, reason in query.closures():
+        if dated_times.times.overlaps(remaining_times):
+            rooms_by_closure[_without_past_dates(dated_times, remaining_times), reason].append(room)
+    for dated_times, reason in sorted(rooms_by_closure, key=lambda key: key[0].occurrences()[:1]):
+        yield PendingClosure(tuple(rooms_by_closure[dated_times, reason]), dated_times, reason)

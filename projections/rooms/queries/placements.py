@@ -44,8 +44,8 @@ class PlacedSection(NamedTuple):
 
     @property
     def calendar(self) -> TermCalendar | None:
-        when = self.placements[0].when if self.placements else self.unplaced
-        return None if when is None else when.calendar
+        dated_times = self.placements[0].when if self.placements else self.unplaced
+        return None if dated_times is None else dated_times.calendar
 
 
 class DatedMeeting(NamedTuple):
@@ -118,10 +118,12 @@ class PlacementQuery:
         }
         closures = []
         for room, times in sorted(self._term.closures_at(self._seq).items()):
-            note, when = self._history.note(closed_by[room]), DatedTimes(times, (), self.calendar)
+            note, dated_times = self._history.note(closed_by[room]), DatedTimes(times, (), self.calendar)
             assert note is not None, "a correction is stored as a note"
-            if when.times:
-                closures.append(RoomClosure(self._catalog.ids[room], when, closed_by[room], dict(note.body)["reason"]))
+            if dated_times.times:
+                closures.append(
+                    RoomClosure(self._catalog.ids[room], dated_times, closed_by[room], dict(note.body)["reason"])
+                )
         return closures
 
     def meetings_on(self, day: date) -> list[DatedMeeting]:
@@ -174,11 +176,11 @@ class PlacementQuery:
         """
         catalog, scope = self._catalog, Times.during(at)
         mask = catalog.mask(map(catalog.ids.index, rooms))
-        affected = {room for room, bits in zip(catalog.ids, catalog.bits, strict=True) if bits & mask}
+        affected_rooms = {room for room, bits in zip(catalog.ids, catalog.bits, strict=True) if bits & mask}
         return [
             PlacementChange(section.faculty_id, section.transaction_id, room, None)
-            for section in self.sections for room, when in section.placements
-            if room in affected and (scope == ALWAYS or when.times.overlaps(scope))
+            for section in self.sections for room, dated_times in section.placements
+            if room in affected_rooms and (scope == ALWAYS or dated_times.times.overlaps(scope))
         ]  # fmt: skip
 
     @cached_property
@@ -211,8 +213,8 @@ class PlacementQuery:
             else None
         )
         too_small = [
-            rooms[placement.room] for placement, (_, when) in zip(placements, room_placements, strict=True)
-            if 0 < rooms[placement.room].seats < requirements.seats and when.times
+            rooms[placement.room] for placement, (_, dated_times) in zip(placements, room_placements, strict=True)
+            if 0 < rooms[placement.room].seats < requirements.seats and dated_times.times
         ]  # fmt: skip
         return PlacedSection(
             request=history.decided[row],
@@ -232,9 +234,9 @@ def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:
 
 
 def _weekly_meetings(section: PlacedSection, days: Sequence[date]) -> Iterator[DatedMeeting]:
-    for room, when in section.placements:
-        for meeting in meetings(when.hours or WHOLE_DAYS):
-            for start, end, _ in (when.stored & Times.of(meeting)).spans:
+    for room, dated_times in section.placements:
+        for meeting in meetings(dated_times.hours or WHOLE_DAYS):
+            for start, end, _ in (dated_times.stored & Times.of(meeting)).spans:
                 weekday, slot = divmod(start, SLOTS_A_DAY)
                 minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
                 yield from (DatedMeeting(day, *minutes, room, section) for day in days if day.weekday() == weekday)
@@ -242,7 +244,7 @@ def _weekly_meetings(section: PlacedSection, days: Sequence[date]) -> Iterator[D
 
 def _meetings(section: PlacedSection, scope: Times) -> Iterator[DatedMeeting]:
     unplaced = [] if section.unplaced is None else [(None, section.unplaced)]
-    for room, when in (*section.placements, *unplaced):
-        if when.stored.overlaps(scope):
-            for occurrence in when._replace(stored=when.stored & scope).occurrences():
+    for room, dated_times in (*section.placements, *unplaced):
+        if dated_times.stored.overlaps(scope):
+            for occurrence in dated_times._replace(stored=dated_times.stored & scope).occurrences():
                 yield DatedMeeting(*occurrence, room, section)

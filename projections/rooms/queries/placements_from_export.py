@@ -39,7 +39,8 @@ class ExportedPlacements:
         calendar = self._calendar = TermCalendar.from_plain(body["first"], body["last"], breaks)
         for allocation in allocations:
             allocation.placements = tuple(
-                RoomPlacement(room, when._replace(calendar=calendar)) for room, when in allocation.placements
+                RoomPlacement(room, dated_times._replace(calendar=calendar))
+                for room, dated_times in allocation.placements
             )
 
     @staticmethod
@@ -95,7 +96,7 @@ def _period(body: _Body) -> tuple[Hours, Weeks]:
 
 def _requirements_and_placements(allocation: Allocation, index: Mapping[str, int]) -> tuple[Requirements, Placements]:
     requirements = Requirements(hours=hours_of(allocation.hours), weeks=weeks_of(allocation.weeks))
-    times_by_room = {room: when.stored for room, when in allocation.placements}
+    times_by_room = {room: dated_times.stored for room, dated_times in allocation.placements}
     rooms = sorted((*allocation.classrooms, *allocation.labs, *allocation.mobile), key=index.__getitem__)
     all_times = Times.of(requirements.times)
     return requirements, tuple(

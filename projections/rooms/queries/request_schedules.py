@@ -132,9 +132,9 @@ def limited_closures(history: RequestHistory, term: str, seq: int | None = None)
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:
     """Yield what event `seq` closed and reopened."""
     term_history = history.terms[term]
-    before, after = term_history.closures_at(seq - 1), term_history.closures_at(seq)
-    for room in sorted(before.keys() | after.keys()):
-        old_times, new_times = before.get(room, NEVER), after.get(room, NEVER)
+    old_closures, new_closures = term_history.closures_at(seq - 1), term_history.closures_at(seq)
+    for room in sorted(old_closures.keys() | new_closures.keys()):
+        old_times, new_times = old_closures.get(room, NEVER), new_closures.get(room, NEVER)
         for closes, times in ((True, new_times - old_times), (False, old_times - new_times)):
             if times:
                 yield ClosureUpdate(
@@ -155,7 +155,8 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
     ids = history.terms[history.wish_of(row).term].catalog.ids
     previous_schedule, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
     old_times, new_times = (
-        {room: when.stored for room, when in schedule.placements} for schedule in (previous_schedule, result)
+        {room: dated_times.stored for room, dated_times in schedule.placements}
+        for schedule in (previous_schedule, result)
     )
     moves = []
     for move in (move for move in history.moves if move[:2] == (seq, row)):
@@ -174,14 +175,14 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
                 room, to, result.when._replace(stored=times or gained_times or vacated_times or result.when.stored)
             )
         )
-    before, after = (history.wish_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq))
+    old_requirements, new_requirements = (history.wish_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq))
     return Revision(
         request=request,
         seq=seq,
         ts_us=history.ts_us(seq),
         reason=dict(note.body)["reason"],
         moves=moves,
-        before=before,
-        after=after,
+        before=old_requirements,
+        after=new_requirements,
         result=result,
     )

@@ -186,9 +186,9 @@ class RequestQuery:
         )
         names = history.terms[parameters.term].catalog.names
         result = RESULTS[history.result[row]]
-        ended = self._end_event(row) if result in (RELEASED, CLOSED) else None
+        end_event = self._end_event(row) if result in (RELEASED, CLOSED) else None
         answered_seq = history.answered[row]
-        is_answered = result != DENIED and answered_seq and not (ended and ended.seq == answered_seq)
+        is_answered = result != DENIED and answered_seq and not (end_event and end_event.seq == answered_seq)
         return RequestLifecycle(
             number=history.decided[row],
             transaction_id=history.transaction_id(row),
@@ -208,7 +208,7 @@ class RequestQuery:
             decided=self._event_time(history.decided[row]),
             deadline_us=None if result == DENIED else history.deadline_us(row),
             answered=self._event_time(answered_seq) if is_answered else None,
-            ended=ended,
+            ended=end_event,
             fit=parameters.fit,
             now=names(tuple(sorted(history.corrected[row]))) if row in history.corrected else None,
             corrections=list(self._corrections(row)) if row in history.corrected else (),

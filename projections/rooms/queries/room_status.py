@@ -139,7 +139,7 @@ class RoomStatusQuery:
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those `among` the given ones."""
         history, catalog = self._history, term.catalog_at(seq)
-        shared, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
+        shared_states, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
             rooms = assigned_room.parts or (assigned_room.id,)
@@ -154,8 +154,8 @@ class RoomStatusQuery:
             _, row, is_pending, mobile = holder = history.holder(position, mark, seq)
             is_shared = not hours and history.occupied_hours(holder, seq) != ((),)
             for room in (room for room in rooms if among is None or room in among):
-                state = RoomState(shared[room].room, HELD if is_pending else TAKEN, history.decided[row], mobile)
-                yield room, shared[room] if is_shared else state
+                state = RoomState(shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], mobile)
+                yield room, shared_states[room] if is_shared else state
 
     def tenants(
         self, term: str, seq: int | None = None, rooms: Collection[str] | None = None

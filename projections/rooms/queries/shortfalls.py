@@ -203,10 +203,10 @@ class _Remedies:
             occupied_rooms |= catalog.bits[holder.position]
         moves_left = MOVES_MAX
         for holder in sorted(conflicting_occupants, key=lambda holder: catalog.rooms[holder.position].seats):
-            vacated = catalog.bits[holder.position] & ~shared_rooms & catalog.open_to(self._faculty_id)
-            if holder.waits or not available(catalog, self._free | vacated, self._requirements) & ~self._free:
+            vacated_rooms = catalog.bits[holder.position] & ~shared_rooms & catalog.open_to(self._faculty_id)
+            if holder.waits or not available(catalog, self._free | vacated_rooms, self._requirements) & ~self._free:
                 continue
-            rooms = self._choose_rooms(self._requirements, self._free | vacated)
+            rooms = self._choose_rooms(self._requirements, self._free | vacated_rooms)
             if rooms and (to := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
                 group = (history.wish_of(holder.row).fit or ANY).group
                 name = f"{history.program_of(holder.row)} {group}".rstrip()
@@ -214,11 +214,11 @@ class _Remedies:
                 if not (moves_left := moves_left - 1):
                     return
 
-    def _other_room(self, holder: OccupiedRoom, needed: int) -> Sequence[str]:
-        """Return the room, if any, that a correction would choose for an occupant, other than the `needed` ones."""
+    def _other_room(self, holder: OccupiedRoom, excluded_rooms: int) -> Sequence[str]:
+        """Return the room, if any, that a correction would choose for an occupant, other than `excluded_rooms`."""
         room, requirements = self._catalog.rooms[holder.position], self._history.wish_of(holder.row).fit or ANY
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
-        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, requirements.times) & ~needed
+        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, requirements.times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
         return self._names(best_fit(self._catalog, free, 1 - labs, labs, False, requirements))

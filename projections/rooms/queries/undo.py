@@ -89,8 +89,8 @@ def _check_positions(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> N
             raise _conflict(seq, term.relisted_seqs[-1], "replaced the list of rooms")
 
 
-def _conflict(seq: int, later: int, description: str) -> UndoRefused:
-    return UndoRefused(f"event {seq} cannot be undone: event {later} {description}", later)
+def _conflict(seq: int, conflict_seq: int, description: str) -> UndoRefused:
+    return UndoRefused(f"event {seq} cannot be undone: event {conflict_seq} {description}", conflict_seq)
 
 
 def _name(history: RequestHistory, row: int) -> str:
@@ -101,61 +101,82 @@ def _times(placements: Placements, room: int) -> Times:
     return next((placement.times for placement in placements if placement.room == room), NEVER)
 
 
-def _difference(placements: Placements, others: Placements) -> list[Placement]:
-    rest = (placement._replace(times=placement.times - _times(others, placement.room)) for placement in placements)
-    return [placement for placement in rest if placement.times]
+def _difference(placements: Placements, excluded_placements: Placements) -> list[Placement]:
+    differences = (
+        placement._replace(times=placement.times - _times(excluded_placements, placement.room))
+        for placement in placements
+    )
+    return [placement for placement in differences if placement.times]
 
 
 def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
-    if ended := history.ended[row]:
-        raise _conflict(seq, ended, f"released {_name(history, row)}")
+    if ended_seq := history.ended[row]:
+        raise _conflict(seq, ended_seq, f"released {_name(history, row)}")
     moments = seq - 1, seq, history.seq
-    old, new, fit = (history.wish_at(row, moment).fit or ANY for moment in moments)
-    before, after, current = (history.placements(row, moment) for moment in moments)
-    overtaken = _conflict(seq, history.versions[row][-1].seq, f"changed {_name(history, row)} again")
-    if fit.times != new.times or (old != new and fit != new) or (old.times != new.times and current != after):
-        raise overtaken
-    after, current = (rescheduled(placements, new.times, old.times) for placements in (after, current))
-    gained, lost = _difference(after, before), _difference(before, after)
-    if _difference(tuple(gained), current):
-        raise overtaken
-    moves = list(_paired(gained, lost))
+    old_requirements, new_requirements, current_requirements = (
+        history.wish_at(row, moment).fit or ANY for moment in moments
+    )
+    old_placements, new_placements, current_placements = (history.placements(row, moment) for moment in moments)
+    conflict = _conflict(seq, history.versions[row][-1].seq, f"changed {_name(history, row)} again")
+    if (
+        current_requirements.times != new_requirements.times
+        or (old_requirements != new_requirements and current_requirements != new_requirements)
+        or (old_requirements.times != new_requirements.times and current_placements != new_placements)
+    ):
+        raise conflict
+    new_placements, current_placements = (
+        rescheduled(placements, new_requirements.times, old_requirements.times)
+        for placements in (new_placements, current_placements)
+    )
+    gained_placements, lost_placements = (
+        _difference(new_placements, old_placements),
+        _difference(old_placements, new_placements),
+    )
+    if _difference(tuple(gained_placements), current_placements):
+        raise conflict
+    moves = list(_paired(gained_placements, lost_placements))
     for room, to, times, _ in moves:
-        is_refilled = room is None and any(placement.times.overlaps(times) for placement in _difference(current, after))
-        if is_refilled or (to is not None and _times(current, to).overlaps(times)):
-            raise overtaken
+        is_refilled = room is None and any(
+            placement.times.overlaps(times) for placement in _difference(current_placements, new_placements)
+        )
+        if is_refilled or (to is not None and _times(current_placements, to).overlaps(times)):
+            raise conflict
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
-    amendment = None if old == new else Amendment(*ids, old.seats, old.hours, old.weeks)
-    return _Reversal(amendment, moves, old.times, moved(current, moves))
+    amendment = (
+        None
+        if old_requirements == new_requirements
+        else Amendment(*ids, old_requirements.seats, old_requirements.hours, old_requirements.weeks)
+    )
+    return _Reversal(amendment, moves, old_requirements.times, moved(current_placements, moves))
 
 
 def _paired(leaving: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
     """Yield the moves out of some placements and into others, as direct moves where their times coincide."""
-    remaining = {placement.room: placement.times for placement in arriving}
+    unpaired_times = {placement.room: placement.times for placement in arriving}
     for room, times, as_lab in leaving:
-        rest = times
+        remaining_times = times
         for to, _, serves_as_lab in arriving:
-            if serves_as_lab == as_lab and (common := rest & remaining[to]):
-                yield Move(room, to, common, as_lab)
-                rest, remaining[to] = rest - common, remaining[to] - common
-        if rest:
-            yield Move(room, None, rest, as_lab)
-    yield from (Move(None, to, remaining[to], as_lab) for to, _, as_lab in arriving if remaining[to])
+            if serves_as_lab == as_lab and (common_times := remaining_times & unpaired_times[to]):
+                yield Move(room, to, common_times, as_lab)
+                remaining_times, unpaired_times[to] = remaining_times - common_times, unpaired_times[to] - common_times
+        if remaining_times:
+            yield Move(room, None, remaining_times, as_lab)
+    yield from (Move(None, to, unpaired_times[to], as_lab) for to, _, as_lab in arriving if unpaired_times[to])
 
 
 def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int, tuple[bool, Times]]:
     """Return, for each room that the event closed or reopened, whether undo closes it and at which times."""
-    before, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
+    old_closures, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
     for _, room, times, _, closes in (change for change in term.closure_changes if change.seq == seq):
-        scope = times - before.get(room, NEVER) if closes else before[room] - times
-        for later in reversed(term.closure_changes):
+        scope = times - old_closures.get(room, NEVER) if closes else old_closures[room] - times
+        for later_change in reversed(term.closure_changes):
             if (
                 current_closures.get(room, NEVER) != times
-                and later.seq > seq
-                and later.room == room
-                and later.scope.overlaps(scope)
+                and later_change.seq > seq
+                and later_change.room == room
+                and later_change.scope.overlaps(scope)
             ):
-                raise _conflict(seq, later.seq, f"changed the closure of room {term.catalog.ids[room]}")
+                raise _conflict(seq, later_change.seq, f"changed the closure of room {term.catalog.ids[room]}")
         reversed_closures[room] = not closes, scope
     return reversed_closures
 
@@ -166,15 +187,17 @@ def _check_rooms(
 ) -> None:  # fmt: skip
     """Raise UndoRefused if a room that undo needs has since been removed, closed or given to another request."""
     catalog, calendar = term.catalog, term.calendar_at(history.seq)
-    needed: list[tuple[int, Times, Hours | None]] = [(room, times, None) for room, times in closures.items() if times]
+    needed_rooms: list[tuple[int, Times, Hours | None]] = [
+        (room, times, None) for room, times in closures.items() if times
+    ]
     for reversal in reversals.values():
-        needed += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
+        needed_rooms += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
         if reversal.amendment is not None:
-            needed += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
+            needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
     holders = sorted(history.holders(term, history.seq))
     closed = {**term.closures_at(history.seq), **closures}
-    for room, stored, hours in needed:
-        name, times = catalog.ids[room], occupied(calendar, stored, is_weekly(hours or ()))
+    for room, stored_times, hours in needed_rooms:
+        name, times = catalog.ids[room], occupied(calendar, stored_times, is_weekly(hours or ()))
         if not catalog.has_still(room, term.catalog_at(seq)):
             raise _conflict(seq, term.relisted_seqs[-1], f"removed or changed room {name}")
         for position, row, _, _ in holders:
@@ -184,10 +207,14 @@ def _check_rooms(
                     conflict_seq = _last_gain(history, row, position)
                     raise _conflict(seq, conflict_seq, f"gave room {name} to {_name(history, row)}")
         if hours is not None:
-            for later in reversed(term.closure_changes):
-                is_part = catalog.bits[room] >> later.room & 1
-                if is_part and later.closes and (closed.get(later.room, NEVER) & later.scope).overlaps(times):
-                    raise _conflict(seq, later.seq, f"closed room {name}")
+            for later_change in reversed(term.closure_changes):
+                is_part = catalog.bits[room] >> later_change.room & 1
+                if (
+                    is_part
+                    and later_change.closes
+                    and (closed.get(later_change.room, NEVER) & later_change.scope).overlaps(times)
+                ):
+                    raise _conflict(seq, later_change.seq, f"closed room {name}")
 
 
 def _last_gain(history: RequestHistory, row: int, room: int) -> int:
@@ -202,8 +229,8 @@ def _changes(
 ) -> Iterator[Change | PlacementChange]:
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
     for room, to, times, _ in reversal.moves:
-        old, new = ("" if position is None else catalog.ids[position] for position in (room, to))
-        change = PlacementChange(*ids, old, new)
+        old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, to))
+        change = PlacementChange(*ids, old_room, new_room)
         if times == Times.of(reversal.hours):
             yield change.simplified()
         else:

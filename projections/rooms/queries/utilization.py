@@ -117,7 +117,7 @@ class UtilizationQuery:
             open=sum(self._minutes - self._closed.get(room.id, 0) for room in open_rooms),
             used=sum(usage.minutes for usage in usages),
             known=sum(minutes for minutes, _, _ in seat_samples),
-            filled=sum(seats * filled for _, seats, filled in seat_samples) / seats if seats else None,
+            filled=sum(seats * fill_ratio for _, seats, fill_ratio in seat_samples) / seats if seats else None,
         )
 
 
@@ -168,9 +168,11 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
         assigned_room, requirements = catalog.rooms[position], history.wish_of(row).fit or ANY
         times = history.placed_times(row, position, seq) if row in history.versions else Times.of(requirements.times)
         minutes = proration.minutes(times, class_days_only=is_weekly(requirements.times))
-        filled = (
+        fill_ratio = (
             min(requirements.seats / assigned_room.seats, 1.0) if requirements.seats and assigned_room.seats else None
         )
         faculty = history.faculties[history.asker_of(row).faculty_id]
         for part in assigned_room.parts or (assigned_room.id,):
-            yield RoomUsage(rooms[part], faculty, minutes, filled, bool(requirements.hours) or times != ALWAYS, mobile)
+            yield RoomUsage(
+                rooms[part], faculty, minutes, fill_ratio, bool(requirements.hours) or times != ALWAYS, mobile
+            )

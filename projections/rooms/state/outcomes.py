@@ -116,18 +116,13 @@ def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
 
 def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
     """Serialize the outcome of a confirmed transaction."""
-    r = reserved
-    if requirements := fit_of(r):
-        request_fields = r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial
-        return _pack_outcome(
-            TransactionOutcome(CONFIRMED, seq, *request_fields, r.classrooms, r.labs, r.mobile, fit=requirements)
-        )
-    data: bytes = _pack(
-        (
-            CONFIRMED, seq, r.program_id, r.term, r.asked_classrooms, r.asked_labs, r.partial,
-            r.classrooms, r.labs, r.mobile,
-        )
+    fields = (
+        CONFIRMED, seq, reserved.program_id, reserved.term, reserved.asked_classrooms, reserved.asked_labs,
+        reserved.partial, reserved.classrooms, reserved.labs, reserved.mobile,
     )  # fmt: skip
+    if requirements := fit_of(reserved):
+        return _pack_outcome(TransactionOutcome(*fields, fit=requirements))
+    data: bytes = _pack(fields)
     return data
 
 

@@ -270,12 +270,12 @@ class Term:
             self.add_split(transaction, split_allocation)
         for room, times in (closures or {}).items():
             self.add_closure(room, times)
-        changed = {
+        has_rooms_by_key = {
             self._key_of(transaction): rooms.mask or transaction in self.split for _, rooms, transaction in changes
         }
-        unchanged = [key for key in self.each_taker() if key not in changed]
+        unchanged_keys = [key for key in self.each_taker() if key not in has_rooms_by_key]
         self.takers = bytearray()
-        for key in (*unchanged, *(key for key, has_rooms in changed.items() if has_rooms)):
+        for key in (*unchanged_keys, *(key for key, has_rooms in has_rooms_by_key.items() if has_rooms)):
             self._add_allocation_key(key)
         self.closed = (self.closed | closed) & ~reopened
         self.free = self._unused_rooms()
@@ -424,10 +424,10 @@ class Term:
         """
         size = (len(self.catalog.ids) + 7) // 8
         closed_field = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()
-        shared = (self.timetable.to_plain(size),) if self.timetable.rooms else ()
+        timetable_field = (self.timetable.to_plain(size),) if self.timetable.rooms else ()
         return (
             self.number, self.name, self.catalog.catalog_id,
             self.held.to_bytes(size, "big"), self.confirmed.to_bytes(size, "big"),
             self.held_classrooms, self.held_labs, self.confirmed_classrooms, self.confirmed_labs, self.mobile,
-            tuple(sorted(self.alerts)), *closed_field, *shared, *self.dates_to_plain(),
+            tuple(sorted(self.alerts)), *closed_field, *timetable_field, *self.dates_to_plain(),
         )  # fmt: skip

@@ -132,9 +132,9 @@ class Timetable:
 
     def _decrement_allocations(self, rooms: int) -> int:
         self._allocations.subtract(positions_in(rooms))
-        unused = sum(1 << room for room in positions_in(rooms) if not self._allocations[room])
-        self.rooms ^= unused
-        return unused
+        unused_rooms = sum(1 << room for room in positions_in(rooms) if not self._allocations[room])
+        self.rooms ^= unused_rooms
+        return unused_rooms
 
     def _week_entries(self, hours: Hours) -> Sequence[dict[int, int]]:
         """Return the occupancy map (time slot to rooms) of each term week in which the meetings take place."""

@@ -219,14 +219,14 @@ class WriteModel:
         return CatalogRows(*msgpack.unpackb(self.catalogs[catalog_id], use_list=False))
 
     def _on_term_opened(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        opened = events.TermOpened._make(body)
-        assert opened.number == self.terms_ever + 1 and opened.term not in self.closed_terms
-        term = Term(opened.term, opened.number, self.catalog(opened.catalog_id))
+        record = events.TermOpened._make(body)
+        assert record.number == self.terms_ever + 1 and record.term not in self.closed_terms
+        term = Term(record.term, record.number, self.catalog(record.catalog_id))
         self.add_term(term)
         self.sessions.open_scope(term.number)
         if events.is_operator(event.actor):
             term.is_listed, term.opener = True, ()
-            self._store_command(event, TermCommandOutcome(seq, term.number, opened.catalog_id))
+            self._store_command(event, TermCommandOutcome(seq, term.number, record.catalog_id))
 
     def _on_term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         number, catalog_id, listed_id, _ = body
