@@ -1,4 +1,4 @@
-"""What this host does not permit is skipped, and the reason is printed."""
+"""A fixture that runs a proof, or skips it and prints the reason if this host does not support it."""
 
 from __future__ import annotations
 
@@ -8,20 +8,22 @@ import pytest
 
 from ops.lab.check_results import RunSeriesSummary, UnsupportedHost
 
-Instrument = Callable[[int, int], RunSeriesSummary]
+Proof = Callable[[int, int], RunSeriesSummary]
 
 
 @pytest.fixture
-def proven() -> Callable[[Instrument, int], RunSeriesSummary]:
-    """Runs an instrument a fixed number of times, always the same; fails with what to type to see it again."""
+def run_proof() -> Callable[[Proof, int], RunSeriesSummary]:
+    """Run a proof with a fixed seed. A failure shows the command that reproduces it."""
 
-    def run(instrument: Instrument, count: int) -> RunSeriesSummary:
+    def run(proof: Proof, count: int) -> RunSeriesSummary:
         try:
-            outcome = instrument(count, 20_240)
-        except UnsupportedHost as why:
-            print(f"skipped: {why}")  # noqa: T201
-            pytest.skip(str(why))
-        assert not outcome.failures, "\n".join(f"{one.what}\nreplay: {one.replay}" for one in outcome.failures)
+            outcome = proof(count, 20_240)
+        except UnsupportedHost as error:
+            print(f"skipped: {error}")  # noqa: T201
+            pytest.skip(str(error))
+        assert not outcome.failures, "\n".join(
+            f"{failure.what}\nreplay: {failure.replay}" for failure in outcome.failures
+        )
         assert outcome.runs == count
         return outcome
 

@@ -1,8 +1,7 @@
-"""What a crash may leave of a file, given the calls that wrote it.
+"""Compute the file contents that a crash can leave, given the system calls that wrote the file.
 
-A plain write is pending until the next flush of the file has returned; a synchronous one until it has returned
-itself. Whatever is pending at the crash survives in part: each sector of each pending write is on the disk or
-is not, in any combination. A sector (512 B) itself is written whole or not at all.
+A plain write is pending until the next flush of the file returns; a synchronous write is pending until it returns. In a
+crash, any subset of the sectors of the pending writes survives. A sector (512 B) is written atomically.
 """
 
 from __future__ import annotations
@@ -17,67 +16,68 @@ SECTOR_BYTES = 512
 
 
 class Pending(NamedTuple):
-    """Bytes that a call wrote and that nothing has made durable."""
+    """A write that is not durable yet."""
 
     offset: int
     data: bytes
 
 
 class CrashPoint(NamedTuple):
-    """A moment between two calls or within one: what is durable, what is pending (in the order written), the
-    number of the write acknowledged last, and the newest content of the file last_write (es.log.last_write_marker),
-    which nothing flushes.
+    """The state of the disk during or between system calls.
+
+    `pending` is in write order. `acknowledged` is the number of the last acknowledged write. `marker` is the latest
+    content of the last_write file (es.log.last_write_marker), which is never flushed.
     """
 
     durable: bytes
     pending: tuple[Pending, ...]
     acknowledged: int
-    noted: bytes
+    marker: bytes
 
 
-def crash_points(calls: Sequence[Call], *, flushes_lie: bool = False) -> Iterator[CrashPoint]:
-    """Every moment from the first acknowledgement on. With `flushes_lie` a flush makes nothing durable."""
+def crash_points(calls: Sequence[Call], *, ignore_flushes: bool = False) -> Iterator[CrashPoint]:
+    """Yield every crash point from the first acknowledgement on. With `ignore_flushes`, flushes have no effect."""
     durable = bytearray()
     pending: list[Pending] = []
     acknowledged: int | None = None
-    noted = b""
+    marker = b""
     for call in calls:
         match call.kind:
             case Kind.WRITE:
                 pending.append(Pending(call.offset, call.data))
-            case Kind.FLUSH if not flushes_lie:
+            case Kind.FLUSH if not ignore_flushes:
                 _write(durable, pending)
                 pending.clear()
             case Kind.RESIZE:
                 raise AssertionError("the log resizes its file, and the model does not say what a crash leaves of that")
             case Kind.ACKNOWLEDGED:
                 acknowledged = int(call.data)
-            case Kind.NOTED:
-                noted = call.data
+            case Kind.LAST_WRITE_MARKER:
+                marker = call.data
         if acknowledged is not None:
-            yield CrashPoint(bytes(durable), tuple(pending), acknowledged, noted)
+            yield CrashPoint(bytes(durable), tuple(pending), acknowledged, marker)
         if call.kind is Kind.WRITE and call.synchronous:
             _write(durable, [pending.pop()])
 
 
-def image(point: CrashPoint, drawn: random.Random) -> bytearray:
-    """One of the files that a crash at `point` may leave."""
-    left = bytearray(point.durable)
-    survive = drawn.choice((0.0, 0.1, 0.5, 0.9, 1.0))
-    torn = drawn.random() < 0.7
+def image(point: CrashPoint, rng: random.Random) -> bytearray:
+    """Return one of the file contents that a crash at `point` can leave."""
+    content = bytearray(point.durable)
+    survival_rate = rng.choice((0.0, 0.1, 0.5, 0.9, 1.0))
+    is_torn = rng.random() < 0.7
     for pending in point.pending:
-        parts = _sectors(pending) if torn else [pending]
-        _write(left, [part for part in parts if drawn.random() < survive])
-    return left
+        parts = _sectors(pending) if is_torn else [pending]
+        _write(content, [part for part in parts if rng.random() < survival_rate])
+    return content
 
 
 def _sectors(pending: Pending) -> Iterator[Pending]:
-    """A write in parts, none of which goes over a sector's border."""
-    at, end = pending.offset, pending.offset + len(pending.data)
-    while at < end:
-        border = min(end, at - at % SECTOR_BYTES + SECTOR_BYTES)
-        yield Pending(at, pending.data[at - pending.offset : border - pending.offset])
-        at = border
+    """Split a write at sector boundaries."""
+    offset, end = pending.offset, pending.offset + len(pending.data)
+    while offset < end:
+        boundary = min(end, offset - offset % SECTOR_BYTES + SECTOR_BYTES)
+        yield Pending(offset, pending.data[offset - pending.offset : boundary - pending.offset])
+        offset = boundary
 
 
 def _write(file: bytearray, parts: Sequence[Pending]) -> None:

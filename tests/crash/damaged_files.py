@@ -1,13 +1,14 @@
-"""`python -m tests.crash.damaged_files`: logs whose file went bad, opened as a server opens its own.
+"""`python -m tests.crash.damaged_files`: corrupt log files and open them as a server does.
 
-    detected      verifying or opening it says that it is damaged: the server does not start
-    harmless      all that can be read of it is what was written; the damage met bytes that nothing refers to
-    rolled back   it is whole but ends at an earlier write. Nothing in the file itself can show that, for an
-                  interrupted write leaves the same. While the number of the last durable write is there
-                  (es.log.last_write_marker), this is a failure
+Each case has one of four outcomes:
 
-One case in so many is tried without that number, as after a power cut: then a roll back is counted. Served is
-a failure always: a log that is opened and is not what was written.
+- detected: verifying or opening the log reports the damage, so the server does not start.
+- harmless: the log contains exactly what was written; only unreferenced bytes were corrupted.
+- rolled back: the log is valid but ends at an earlier write. The file alone cannot reveal this, because an interrupted
+write looks the same. It is a failure if the last-write marker (es.log.last_write_marker) is present.
+- served: the log opens but differs from what was written. This is always a failure.
+
+Some cases run without the marker, as after a power cut. In those, a rollback is only counted.
 """
 
 from __future__ import annotations
@@ -25,96 +26,98 @@ from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import verify_in_child
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from tests.crash.damage import HARMS, PAGE_BYTES
+from tests.crash.damage import CORRUPTIONS, PAGE_BYTES
 from tests.crash.disks import scratch
 from tests.crash.history import IDENTITY, History, fault, writes_in
 from tests.prove.command import command, replay, start
 
 NAME = "crash.damaged_files"
 WRITES = 12
-CASES_A_LOG = 50
-UNNOTED_EVERY = 10
+CASES_PER_LOG = 50
+NO_MARKER_EVERY = 10
 
 DETECTED, HARMLESS, ROLLED_BACK, SERVED = "detected", "harmless", "rolled back", "served"
 
 
 class Versions(NamedTuple):
-    """A log's file after each of its writes, and the number of the last one as it was noted beside it."""
+    """A log file's content after each write, and the final last-write marker."""
 
     files: list[bytes]
-    noted: bytes
+    marker: bytes
 
 
-class Judgement(NamedTuple):
-    """What became of a damaged log, and in which words."""
+class Verdict(NamedTuple):
+    """The outcome of opening a corrupted log, with a description."""
 
-    ending: str
+    outcome: str
     what: str
 
 
 def damaged_files(count: int, seed: int) -> RunSeriesSummary:
-    """`count` damaged files, each kind of harm in turn."""
-    began_s = time.monotonic()
-    harms = list(HARMS)
-    endings: dict[str, Counter[str]] = {harm: Counter() for harm in harms}
+    """Check `count` corrupted files, cycling through the kinds of corruption."""
+    started_s = time.monotonic()
+    corruptions = list(CORRUPTIONS)
+    outcomes: dict[str, Counter[str]] = {corruption: Counter() for corruption in corruptions}
     failures: list[CheckFailure] = []
     with scratch() as directory:
         for number in range(count):
-            if number % CASES_A_LOG == 0:
-                log_seed = seed + number // CASES_A_LOG
+            if number % CASES_PER_LOG == 0:
+                log_seed = seed + number // CASES_PER_LOG
                 versions = _versions(directory / f"whole-{number}", log_seed)
-            harm, noted = harms[number % len(harms)], number // len(harms) % UNNOTED_EVERY != 0
+            corruption, has_marker = (
+                corruptions[number % len(corruptions)],
+                number // len(corruptions) % NO_MARKER_EVERY != 0,
+            )
             path = directory / f"{number}"
-            data = HARMS[harm](random.Random(f"damage {seed} {number}"), versions.files)
-            _store(path, data, versions.noted if noted else b"")
-            verdict = judged(path, History(log_seed))
-            endings[harm][verdict.ending] += 1
-            if verdict.ending == SERVED or (verdict.ending == ROLLED_BACK and noted):
-                what = f"case {number}: {harm}: {verdict.ending}: {verdict.what}"
-                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
+            data = CORRUPTIONS[corruption](random.Random(f"damage {seed} {number}"), versions.files)
+            _store(path, data, versions.marker if has_marker else b"")
+            verdict = classify(path, History(log_seed))
+            outcomes[corruption][verdict.outcome] += 1
+            if verdict.outcome == SERVED or (verdict.outcome == ROLLED_BACK and has_marker):
+                message = f"case {number}: {corruption}: {verdict.outcome}: {verdict.what}"
+                failures.append(CheckFailure(message, replay(NAME, number + 1, seed)))
             shutil.rmtree(path)
-    details = {"seed": seed, **{harm: dict(sorted(met.items())) for harm, met in endings.items()}}
-    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+    details = {"seed": seed, **{corruption: dict(sorted(counts.items())) for corruption, counts in outcomes.items()}}
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - started_s, 1), details)
 
 
-def _store(path: Path, data: bytes, noted: bytes) -> None:
+def _store(path: Path, data: bytes, marker: bytes) -> None:
     path.mkdir(mode=0o700)
     (path / DATA_FILE).write_bytes(data)
-    (path / LAST_WRITE_FILE).write_bytes(noted)
+    (path / LAST_WRITE_FILE).write_bytes(marker)
 
 
-def judged(path: Path, history: History) -> Judgement:
-    """Start on a log as a server does, and read all of it. Sound, it would hold `WRITES` writes of `history`."""
+def classify(path: Path, history: History) -> Verdict:
+    """Open a log as a server does and read all of it. An intact log contains `WRITES` writes of `history`."""
     try:
         verify_in_child(path)
         with closing(LmdbLog.open(path)) as log:
-            written = writes_in(log)
-            wrong = fault(log, history, 0, WRITES)
-            same_owner = log.identity == IDENTITY
-    except (LogDamaged, LogMissing) as refused:
-        return Judgement(DETECTED, str(refused))
-    except LogError as refused:
-        return Judgement(DETECTED, f"{refused.code}: {refused}")
-    if wrong is not None or not same_owner:
-        return Judgement(SERVED, wrong.what if wrong else "it names another owner")
-    return Judgement(HARMLESS if written == WRITES else ROLLED_BACK, f"it holds {written} of {WRITES} writes")
+            write_count = writes_in(log)
+            log_fault = fault(log, history, 0, WRITES)
+            has_same_owner = log.identity == IDENTITY
+    except (LogDamaged, LogMissing) as error:
+        return Verdict(DETECTED, str(error))
+    except LogError as error:
+        return Verdict(DETECTED, f"{error.code}: {error}")
+    if log_fault is not None or not has_same_owner:
+        return Verdict(SERVED, log_fault.what if log_fault else "it names another owner")
+    return Verdict(HARMLESS if write_count == WRITES else ROLLED_BACK, f"it holds {write_count} of {WRITES} writes")
 
 
 def _versions(path: Path, seed: int) -> Versions:
-    """What a log's directory held after each write of a seed, without the zeros that its file had grown ahead:
-    harm there meets nothing."""
+    """Return the file after each write, without its preallocated zeros, where corruption would have no effect."""
     history = History(seed)
     files = []
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         for number in range(1, WRITES + 1):
             log.write(history.step(number).write)
-            files.append(_used((path / DATA_FILE).read_bytes()))
+            files.append(_without_padding((path / DATA_FILE).read_bytes()))
     return Versions(files, (path / LAST_WRITE_FILE).read_bytes())
 
 
-def _used(file: bytes) -> bytes:
-    used = len(file.rstrip(b"\0"))
-    return file[: used + -used % PAGE_BYTES]
+def _without_padding(file: bytes) -> bytes:
+    used_bytes = len(file.rstrip(b"\0"))
+    return file[: used_bytes + -used_bytes % PAGE_BYTES]
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Disks that can be made to fail: an ext4 in a file that loses its power, a small one that fills up."""
+"""Disks that can be made to fail: a loop-mounted ext4 that loses power, and a small tmpfs that fills up."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ from tests.waiting import WITHIN_S
 PREFIX = "aulario-prove-"
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
-"""Stop at once: neither cached pages nor the journal reach the disk any more."""
+"""Shut down without flushing cached pages or the journal."""
 
 FSCK_REPAIRED = 1
-"""e2fsck's exit status up to which the file system is sound afterwards."""
+"""The highest e2fsck exit status that means that the file system is now consistent."""
 
 LOOP_DISK_BYTES = 32 << 20
 
 
 @contextmanager
 def scratch() -> Iterator[Path]:
-    """A directory in memory, if there is one, that is gone afterwards; what killed processes left goes first."""
-    around = _around()
-    _remove_orphans(around)
-    directory = Path(tempfile.mkdtemp(prefix=f"{PREFIX}{os.getpid()}-", dir=around))
+    """Create a temporary directory, in memory if possible. First removes those that killed processes left behind."""
+    root = _scratch_root()
+    _remove_orphans(root)
+    directory = Path(tempfile.mkdtemp(prefix=f"{PREFIX}{os.getpid()}-", dir=root))
     try:
         yield directory
     finally:
@@ -42,21 +42,21 @@ def scratch() -> Iterator[Path]:
             _remove(directory)
 
 
-def _around() -> Path:
+def _scratch_root() -> Path:
     memory = Path("/dev/shm")
     return memory if memory.is_dir() else Path(tempfile.gettempdir())
 
 
-def _remove_orphans(around: Path) -> None:
-    """What processes that no longer run have left; names carry the id of the process that made them."""
-    for path in around.glob(f"{PREFIX}*-*"):
+def _remove_orphans(root: Path) -> None:
+    """Remove the directories of processes that no longer run. Each name contains its creator's pid."""
+    for path in root.glob(f"{PREFIX}*-*"):
         pid = path.name.removeprefix(PREFIX).split("-")[0]
         if pid.isdigit() and is_gone(pid):
             _remove(path)
 
 
 def _remove(directory: Path) -> None:
-    """Together with the disks that are still mounted in it. Nothing if it is another user's."""
+    """Unmount any disks in the directory and remove it. Another user's directory is left alone."""
     mounts = [Path(line.split()[1]) for line in Path("/proc/self/mounts").read_text(encoding="utf-8").splitlines()]
     for mount in mounts:
         if mount.is_relative_to(directory):
@@ -70,41 +70,44 @@ def unmount(path: Path) -> None:
     A server's digest process maps the log and runs at idle priority, so on a busy machine it outlives the server.
     """
     deadline_s = time.monotonic() + WITHIN_S
-    while (done := subprocess.run(["umount", path], capture_output=True, text=True, check=False)).returncode != 0:
-        assert time.monotonic() < deadline_s, done.stderr
+    while (process := subprocess.run(["umount", path], capture_output=True, text=True, check=False)).returncode != 0:
+        assert time.monotonic() < deadline_s, process.stderr
         time.sleep(0.1)
 
 
 class LoopDisk:
-    """An ext4 on a loop device. Unmounting after `cut_power` forgets whatever had not reached the device;
-    mounting again replays the journal, as a host does that comes back. What is mounted again is a copy of the
-    image: a process that has a mount namespace of its own may keep the first one, shut down, in the kernel."""
+    """An ext4 file system on a loop device.
+
+    Unmounting after `cut_power` discards all data that had not reached the device, and the next mount replays the
+    journal, as after a reboot. That mount uses a copy of the image, because a process with its own mount namespace can
+    keep the original, shut down, in the kernel.
+    """
 
     def __init__(self, directory: Path) -> None:
-        """Make it in `directory`; not mounted yet. UnsupportedHost if its tools are missing."""
+        """Create the image in `directory` without mounting it. Raises UnsupportedHost if mkfs.ext4 is missing."""
         self.image = directory / "ext4.image"
         self.path = directory / "disk"
         self.path.mkdir()
         with self.image.open("wb") as image:
             image.truncate(LOOP_DISK_BYTES)
         if shutil.which("mkfs.ext4") is None:
-            raise UnsupportedHost("a disk to cut the power of is made with mkfs.ext4: apt-get install e2fsprogs")
+            raise UnsupportedHost("simulating power cuts requires mkfs.ext4: apt-get install e2fsprogs")
         subprocess.run(["mkfs.ext4", "-q", "-F", "-e", "remount-ro", self.image], check=True, capture_output=True)
 
     def mount(self) -> None:
-        """Replay the journal and mount. UnsupportedHost if this process may not."""
+        """Replay the journal and mount. Raises UnsupportedHost if mounting is not permitted."""
         _mount("-o", "loop", self.image, self.path)
 
     def unmount(self) -> None:
-        """No process may have a file open there."""
-        subprocess.run(["sync", "-f", self.path], check=False, stderr=subprocess.DEVNULL)  # a disk without power cannot
+        """Unmount the disk. All files on it must be closed."""
+        subprocess.run(["sync", "-f", self.path], check=False, stderr=subprocess.DEVNULL)  # fails after cut_power
         unmount(self.path)
-        used = self.image.rename(self.image.with_suffix(".used"))
-        shutil.copyfile(used, self.image)
-        used.unlink()
+        old_image = self.image.rename(self.image.with_suffix(".used"))
+        shutil.copyfile(old_image, self.image)
+        old_image.unlink()
 
     def cut_power(self) -> None:
-        """From now on nothing reaches the device; every call that wants to fails."""
+        """Shut the file system down, so that every later write fails."""
         fd = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
         try:
             fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
@@ -112,12 +115,12 @@ class LoopDisk:
             os.close(fd)
 
     def repair(self) -> None:
-        """Clear the mark of an error, as an operator does before mounting again. Not while mounted."""
-        done = subprocess.run(["e2fsck", "-fy", self.image], capture_output=True, text=True, check=False)
-        assert done.returncode <= FSCK_REPAIRED, done.stdout
+        """Clear the error flag with e2fsck, as an operator would. The disk must be unmounted."""
+        process = subprocess.run(["e2fsck", "-fy", self.image], capture_output=True, text=True, check=False)
+        assert process.returncode <= FSCK_REPAIRED, process.stdout
 
     def turn_read_only(self) -> None:
-        """What ext4 does when it meets an error: no process may write any more, not even to files that are open."""
+        """Trigger an ext4 error, after which all writes fail, even to open files."""
         device = os.stat(self.path).st_dev
         name = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
         try:
@@ -128,7 +131,7 @@ class LoopDisk:
 
 @contextmanager
 def mounted(disk: LoopDisk) -> Iterator[Path]:
-    """The disk's root while it is mounted; it is unmounted whatever happens."""
+    """Mount the disk for the duration of the block, and yield its root."""
     disk.mount()
     try:
         yield disk.path
@@ -139,7 +142,7 @@ def mounted(disk: LoopDisk) -> Iterator[Path]:
 
 @contextmanager
 def small_disk(directory: Path, kilobytes: int) -> Iterator[Path]:
-    """A disk of so many kilobytes, mounted in `directory` (made too)."""
+    """Create `directory` and mount a tmpfs of the given size on it."""
     directory.mkdir()
     _mount("-t", "tmpfs", "-o", f"size={kilobytes}k", "tmpfs", directory)
     try:
@@ -150,12 +153,12 @@ def small_disk(directory: Path, kilobytes: int) -> Iterator[Path]:
             directory.rmdir()
 
 
-def grow(small: Path, kilobytes: int) -> None:
-    """Give a small disk more room."""
-    subprocess.run(["mount", "-o", f"remount,size={kilobytes}k", small], check=True)
+def grow(mount_point: Path, kilobytes: int) -> None:
+    """Resize a disk created by `small_disk`."""
+    subprocess.run(["mount", "-o", f"remount,size={kilobytes}k", mount_point], check=True)
 
 
 def _mount(*arguments: str | Path) -> None:
-    done = subprocess.run(["mount", *arguments], capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise UnsupportedHost(f"mounting is not permitted here: {done.stderr.strip()}")
+    process = subprocess.run(["mount", *arguments], capture_output=True, text=True, check=False)
+    if process.returncode:
+        raise UnsupportedHost(f"mounting is not permitted here: {process.stderr.strip()}")

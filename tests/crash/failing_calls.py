@@ -1,9 +1,9 @@
-"""`python -m tests.crash.failing_calls`: one call of a log's writer fails, stalls or is the last.
+"""`python -m tests.crash.failing_calls`: make one system call of a log writer fail, stall or kill the process.
 
-Each run starts a writer on a new log and lets one call meet a fault, wherever in its life. A failing call on the log's
-own file must end the writing with a LogWriteFailed (or the creation with a LogError), one elsewhere may, a stall must
-change nothing, and whatever happens the log must be sound afterwards and hold every acknowledged write. A log that does
-not hear of what fails comes first, and must be convicted.
+Each run starts a writer on a new log and injects a fault into a random call. A failed call on the log file must stop
+the writer with LogWriteFailed (LogError during creation); a failed call on another file may do so; a stall must have no
+effect. In every case the log must then be valid and contain every acknowledged write. The first run is a control with a
+log that ignores errors, which the proof must detect.
 """
 
 from __future__ import annotations
@@ -18,78 +18,77 @@ from es.errors import LogError, LogWriteFailed
 from es.log.lmdb_log import DATA_FILE
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.disks import scratch
-from tests.crash.history import History, LogFault, fault_on_start
-from tests.crash.injection import Injection, check_permitted, has_struck
-from tests.crash.writer import DEAF
+from tests.crash.history import History, LogFault, fault_at_startup
+from tests.crash.injection import Injection, check_permitted, was_injected
+from tests.crash.writer import IGNORE_ERRORS
 from tests.crash.writer_process import WriterProcess
 from tests.prove.command import command, replay, start
 
 NAME = "crash.failing_calls"
 WRITES = 25
 CALLS_MAX = 32
-"""The fault strikes one of so many first calls of its kind."""
-ENDING = "ending"
+"""The fault is injected into one of the first CALLS_MAX calls of its kind."""
+WRONG_OUTCOME = "ending"
 FINISHED, KILLED = "finished", f"status {-signal.SIGKILL}"
 
 FAULTS = ("error=EIO", "error=ENOSPC", "error=EROFS", "delay_exit=100000", "signal=KILL")
 CALLS = ("fdatasync", "pwrite64", "writev", "fsync")
-MET_EVERY_WRITE = ("fdatasync", "pwrite64")
+CALLS_IN_EVERY_WRITE = ("fdatasync", "pwrite64")
 CONTROL = Injection("fdatasync", "error=EIO", "9")
 
 
 def failing_calls(count: int, seed: int) -> RunSeriesSummary:
-    """`count` writers, each kind of fault on each kind of call in turn."""
+    """Run `count` writers, cycling through the faults and choosing the system call at random."""
     check_permitted()
-    began_s = time.monotonic()
-    drawn = random.Random(f"failing calls {seed}")
-    endings: Counter[str] = Counter()
+    started_s = time.monotonic()
+    rng = random.Random(f"failing calls {seed}")
+    outcomes: Counter[str] = Counter()
     failures: list[CheckFailure] = []
     with scratch() as directory:
-        ended, wrong = _struck(directory / "control", seed, CONTROL, DEAF)
-        is_convicted = wrong is not None and wrong.kind == ENDING
-        if not is_convicted:
-            failures.append(CheckFailure(f"the control went unnoticed: {DEAF}", replay(NAME, 1, seed)))
+        control_outcome, log_fault = _run_with_fault(directory / "control", seed, CONTROL, IGNORE_ERRORS)
+        control_detected = log_fault is not None and log_fault.kind == WRONG_OUTCOME
+        if not control_detected:
+            failures.append(CheckFailure(f"the control went unnoticed: {IGNORE_ERRORS}", replay(NAME, 1, seed)))
         for number in range(count):
             fault = FAULTS[number % len(FAULTS)]
-            call = drawn.choice(CALLS)
-            when = drawn.randint(1, CALLS_MAX) if call in MET_EVERY_WRITE else drawn.randint(1, 3)
-            injection = Injection(call, fault, str(when))
-            ending, wrong = _struck(directory / f"{number}", seed + number, injection)
-            endings[f"{fault}: {ending}"] += 1
-            if wrong is not None:
-                what = f"run {number}, {injection}: {ending}: {wrong.kind}: {wrong.what}"
-                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
-    control = f"convicted: {ended}" if is_convicted else "NOT FOUND"
-    details = {"seed": seed, f"control: {DEAF}": control, **dict(sorted(endings.items()))}
-    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+            call = rng.choice(CALLS)
+            call_number = rng.randint(1, CALLS_MAX) if call in CALLS_IN_EVERY_WRITE else rng.randint(1, 3)
+            injection = Injection(call, fault, str(call_number))
+            outcome, log_fault = _run_with_fault(directory / f"{number}", seed + number, injection)
+            outcomes[f"{fault}: {outcome}"] += 1
+            if log_fault is not None:
+                message = f"run {number}, {injection}: {outcome}: {log_fault.kind}: {log_fault.what}"
+                failures.append(CheckFailure(message, replay(NAME, number + 1, seed)))
+    control = f"convicted: {control_outcome}" if control_detected else "NOT FOUND"
+    details = {"seed": seed, f"control: {IGNORE_ERRORS}": control, **dict(sorted(outcomes.items()))}
+    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - started_s, 1), details)
 
 
-def _struck(path: Path, seed: int, injection: Injection, *weaknesses: str) -> tuple[str, LogFault | None]:
-    """How a writer ended that met the fault, and what is wrong with that or with the log it left."""
-    said = path.with_name(f"{path.name}.strace")
-    prefix = ["strace", "-o", str(said), "-qq", "-y", *injection.options()]
+def _run_with_fault(path: Path, seed: int, injection: Injection, *weaknesses: str) -> tuple[str, LogFault | None]:
+    """Run a writer with an injected fault. Returns its outcome, and any fault in that outcome or in the log."""
+    trace_path = path.with_name(f"{path.name}.strace")
+    prefix = ["strace", "-o", str(trace_path), "-qq", "-y", *injection.options()]
     with WriterProcess(path, seed, WRITES, *weaknesses, prefix=prefix) as writer:
-        status = writer.hear_to_the_end()
+        status = writer.wait_for_exit()
     if writer.refusal is not None:
-        ending = writer.refusal
+        outcome = writer.refusal
     elif writer.acknowledged == WRITES:
-        ending = FINISHED
+        outcome = FINISHED
     else:
-        ending = "hangs" if status is None else f"status {status}"
-    is_hit = has_struck(said.read_text(errors="replace"), DATA_FILE)
-    wrong = _wrong_ending(ending, injection, is_hit=is_hit)
-    return ending, wrong or fault_on_start(path, History(seed), writer.acknowledged)
+        outcome = "hangs" if status is None else f"status {status}"
+    log_call_failed = was_injected(trace_path.read_text(errors="replace"), DATA_FILE)
+    log_fault = _check_outcome(outcome, injection, log_call_failed=log_call_failed)
+    return outcome, log_fault or fault_at_startup(path, History(seed), writer.acknowledged)
 
 
-def _wrong_ending(ending: str, injection: Injection, *, is_hit: bool) -> LogFault | None:
-    """A fault that the writer met may end it in one way only, and must if it is its log's; one that it did not meet, in
-    none. `is_hit`: a call on the log's own file failed."""
-    allowed = set() if is_hit else {FINISHED}
+def _check_outcome(outcome: str, injection: Injection, *, log_call_failed: bool) -> LogFault | None:
+    """Check that the writer's outcome is allowed for the injected fault. A failed call on the log file must stop it."""
+    allowed_outcomes = set() if log_call_failed else {FINISHED}
     if injection.fault.startswith("error"):
-        allowed |= {LogWriteFailed.code, LogError.code}
+        allowed_outcomes |= {LogWriteFailed.code, LogError.code}
     elif injection.fault == "signal=KILL":
-        allowed.add(KILLED)
-    return None if ending in allowed else LogFault(ENDING, f"not one of {sorted(allowed)}")
+        allowed_outcomes.add(KILLED)
+    return None if outcome in allowed_outcomes else LogFault(WRONG_OUTCOME, f"not one of {sorted(allowed_outcomes)}")
 
 
 if __name__ == "__main__":

@@ -1,11 +1,10 @@
-"""`python -m tests.crash.failing_disks`: the disk fills up, or may no longer be written, while a log is written
-on it.
+"""`python -m tests.crash.failing_disks`: the disk fills up or becomes read-only while a log is being written.
 
-full        a disk of a size drawn at random; once the writer has stopped it is given more room
-read only   an ext4 that meets an error and turns read-only under the writer; then it is mounted again
+- full: a disk of random size, which is enlarged after the writer stops.
+- read only: an ext4 file system that becomes read-only after an error, and is then repaired and mounted again.
 
-The writer must stop with LogWriteFailed and nothing else. The log must be sound on the failed disk already, hold
-every acknowledged write, and go on once the disk is well.
+The writer must stop with LogWriteFailed. The log must be valid even on the failed disk, contain every acknowledged
+write, and accept writes once the disk is repaired.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from pathlib import Path
 from es.errors import LogWriteFailed
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.disks import LoopDisk, grow, mounted, scratch, small_disk
-from tests.crash.history import History, LogFault, fault_on_start
+from tests.crash.history import History, LogFault, fault_at_startup
 from tests.crash.writer_process import WriterProcess
 from tests.prove.command import command, replay, start
 
@@ -30,59 +29,63 @@ MORE_WRITES = 3
 
 
 def failing_disks(count: int, seed: int) -> RunSeriesSummary:
-    """`count` disks, full ones and read-only ones in turn."""
-    began_s = time.monotonic()
-    drawn = random.Random(f"failing disks {seed}")
+    """Run `count` cases, alternating between full and read-only disks."""
+    started_s = time.monotonic()
+    rng = random.Random(f"failing disks {seed}")
     failures: list[CheckFailure] = []
-    met: Counter[str] = Counter()
+    runs_by_kind: Counter[str] = Counter()
     with scratch() as directory:
         disk = LoopDisk(directory)
         for number in range(count):
-            kind, run = (("full", _full), ("read only", _read_only))[number % 2]
-            wrong = run(directory, disk, seed + number, drawn)
-            met[kind] += 1
-            if wrong is not None:
-                what = f"run {number}, {kind}: {wrong.kind}: {wrong.what}"
-                failures.append(CheckFailure(what, replay(NAME, number + 1, seed)))
-    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), {"seed": seed, **met})
+            kind, run = (("full", _fill_disk), ("read only", _make_disk_read_only))[number % 2]
+            log_fault = run(directory, disk, seed + number, rng)
+            runs_by_kind[kind] += 1
+            if log_fault is not None:
+                message = f"run {number}, {kind}: {log_fault.kind}: {log_fault.what}"
+                failures.append(CheckFailure(message, replay(NAME, number + 1, seed)))
+    return RunSeriesSummary(
+        NAME, count, tuple(failures), round(time.monotonic() - started_s, 1), {"seed": seed, **runs_by_kind}
+    )
 
 
-def _full(directory: Path, _disk: LoopDisk, seed: int, drawn: random.Random) -> LogFault | None:
-    with small_disk(directory / "small", drawn.randint(*SMALL_KB)) as root:
+def _fill_disk(directory: Path, _disk: LoopDisk, seed: int, rng: random.Random) -> LogFault | None:
+    with small_disk(directory / "small", rng.randint(*SMALL_KB)) as root:
         log = root / "log"
         with WriterProcess(log, seed) as writer:
-            writer.hear_to_the_end()
-        wrong = _wrong_stop(writer) or fault_on_start(log, History(seed), writer.acknowledged)
+            writer.wait_for_exit()
+        log_fault = _check_error_code(writer) or fault_at_startup(log, History(seed), writer.acknowledged)
         grow(root, GROWN_KB)
-        return wrong or _wrong_continuation(log, seed, writer.acknowledged)
+        return log_fault or _check_writing_resumes(log, seed, writer.acknowledged)
 
 
-def _read_only(_directory: Path, disk: LoopDisk, seed: int, drawn: random.Random) -> LogFault | None:
+def _make_disk_read_only(_directory: Path, disk: LoopDisk, seed: int, rng: random.Random) -> LogFault | None:
     log = disk.path / f"log-{seed}"
     with mounted(disk), WriterProcess(log, seed) as writer:
-        writer.hear(drawn.randint(1, ACKNOWLEDGED_MAX))
+        writer.wait_for_lines(rng.randint(1, ACKNOWLEDGED_MAX))
         disk.turn_read_only()
-        writer.hear_to_the_end()
+        writer.wait_for_exit()
     disk.repair()
     with mounted(disk):
-        wrong = _wrong_stop(writer) or fault_on_start(log, History(seed), writer.acknowledged)
-        return wrong or _wrong_continuation(log, seed, writer.acknowledged)
+        log_fault = _check_error_code(writer) or fault_at_startup(log, History(seed), writer.acknowledged)
+        return log_fault or _check_writing_resumes(log, seed, writer.acknowledged)
 
 
-def _wrong_stop(writer: WriterProcess) -> LogFault | None:
-    """A failed write ends a writer, that of a new log, too."""
+def _check_error_code(writer: WriterProcess) -> LogFault | None:
+    """Check that the writer stopped with LogWriteFailed, even if it was still creating the log."""
     code = LogWriteFailed.code
     return None if writer.refusal == code else LogFault("ending", f"not {code} but {writer.refusal}")
 
 
-def _wrong_continuation(log: Path, seed: int, acknowledged: int) -> LogFault | None:
-    """On a disk that is well again the writer goes on where the log ends."""
-    goal = max(acknowledged, 0) + MORE_WRITES
-    with WriterProcess(log, seed, goal) as writer:
-        writer.hear_to_the_end()
-    if writer.acknowledged == goal:
-        return fault_on_start(log, History(seed), goal)
-    return LogFault("ending", f"it did not go on but ended with {writer.refusal} at write {writer.acknowledged}")
+def _check_writing_resumes(log: Path, seed: int, acknowledged: int) -> LogFault | None:
+    """Check that a new writer on the repaired disk continues from the end of the log."""
+    target_writes = max(acknowledged, 0) + MORE_WRITES
+    with WriterProcess(log, seed, target_writes) as writer:
+        writer.wait_for_exit()
+    if writer.acknowledged == target_writes:
+        return fault_at_startup(log, History(seed), target_writes)
+    return LogFault(
+        "ending", f"the writer did not resume: it stopped with {writer.refusal} at write {writer.acknowledged}"
+    )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A process's writes to its log, call by call: recorded in C, read back as values."""
+"""Record the system calls with which a process writes its log (see recorder.c), and parse the recording."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ _header = struct.Struct("=IIqQ")
 
 
 class Kind(IntEnum):
-    """What a process did, as recorder.c numbers it."""
+    """The kind of a recorded call, numbered as in recorder.c."""
 
     WRITE = 1
     FLUSH = 2
     RESIZE = 3
     ACKNOWLEDGED = 4
-    NOTED = 5
+    LAST_WRITE_MARKER = 5
 
 
 class Call(NamedTuple):
-    """One call that had succeeded. A synchronous write was durable when it returned."""
+    """A successful system call. A synchronous write is durable when it returns."""
 
     kind: Kind
     synchronous: bool
@@ -41,8 +41,8 @@ class Call(NamedTuple):
     data: bytes
 
 
-def compiled(directory: Path) -> Path:
-    """The recorder as a library in `directory`. UnsupportedHost if there is no C compiler."""
+def compile_recorder(directory: Path) -> Path:
+    """Build the recorder as a shared library in `directory`. Raises UnsupportedHost if gcc is missing."""
     compiler = shutil.which("gcc")
     if compiler is None:
         raise UnsupportedHost("the recorder of crash states is compiled with gcc: apt-get install gcc")
@@ -52,8 +52,8 @@ def compiled(directory: Path) -> Path:
     return library
 
 
-def recorded(library: Path, directory: Path, seed: int, writes: int, *weaknesses: str) -> tuple[Call, ...]:
-    """What `tests.crash.writer` does to a new log in `directory` (made, and left there) for a seed's writes."""
+def record_calls(library: Path, directory: Path, seed: int, writes: int, *weaknesses: str) -> tuple[Call, ...]:
+    """Run `tests.crash.writer` on a new log in `directory`, which is created and kept, and return its calls."""
     directory.mkdir()
     trace = directory / "trace"
     command = [
@@ -61,15 +61,15 @@ def recorded(library: Path, directory: Path, seed: int, writes: int, *weaknesses
         str(directory / "acknowledgements"), *weaknesses,
     ]  # fmt: skip
     environ = {**os.environ, "LD_PRELOAD": str(library), "RECORDER_TRACE": str(trace)}
-    dies = partial(die_with_parent, os.getpid())
-    subprocess.run(command, env=environ, check=True, timeout=WRITER_WITHIN_S, preexec_fn=dies)
+    die_with_this_process = partial(die_with_parent, os.getpid())
+    subprocess.run(command, env=environ, check=True, timeout=WRITER_WITHIN_S, preexec_fn=die_with_this_process)
     return tuple(_calls(trace.read_bytes()))
 
 
 def _calls(trace: bytes) -> Iterator[Call]:
-    at = 0
-    while at < len(trace):
-        kind, synchronous, offset, length = _header.unpack_from(trace, at)
-        at += _header.size
-        yield Call(Kind(kind), bool(synchronous), offset, trace[at : at + length])
-        at += length
+    position = 0
+    while position < len(trace):
+        kind, synchronous, offset, length = _header.unpack_from(trace, position)
+        position += _header.size
+        yield Call(Kind(kind), bool(synchronous), offset, trace[position : position + length])
+        position += length

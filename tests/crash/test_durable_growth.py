@@ -1,4 +1,4 @@
-"""A commit writes only over what is durable, and a flush that only seemed to succeed is noticed."""
+"""A commit writes only to durably allocated space, and a flush that falsely reports success is detected."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from ops.lab.check_results import UnsupportedHost
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.crash.disks import LoopDisk, mounted
-from tests.crash.recording import Call, Kind, compiled, recorded
+from tests.crash.recording import Call, Kind, compile_recorder, record_calls
 
 META_LAST_PAGE = 16 + 8 + 16 + 48 + 48
-"""Where a meta page numbers the last page: after the page's header and what MDB_meta has before it."""
+"""Offset of the last page number in a meta page: the page header plus the preceding MDB_meta fields."""
 
-KindOfFile = Callable[[int], bool]
+FileTypeTest = Callable[[int], bool]
 """`stat.S_ISREG` or `stat.S_ISDIR`."""
 
 
@@ -35,133 +35,136 @@ def disk(tmp_path: Path) -> Iterator[LoopDisk]:
         disk = LoopDisk(tmp_path)
         with mounted(disk):
             yield disk
-    except UnsupportedHost as why:
-        pytest.skip(str(why))
+    except UnsupportedHost as error:
+        pytest.skip(str(error))
 
 
 @pytest.fixture
-def struck(disk: LoopDisk, monkeypatch: pytest.MonkeyPatch) -> Callable[[KindOfFile], None]:
-    """The disk meets an error during the next flush of a file of that kind, which answers that all is well, as the
-    kernel's may."""
+def fail_next_flush(disk: LoopDisk, monkeypatch: pytest.MonkeyPatch) -> Callable[[FileTypeTest], None]:
+    """Make the disk fail during the next fsync of the given file type, while fsync reports success, as it can."""
 
-    def strike(kind: KindOfFile) -> None:
-        flush = os.fsync
+    def arm(kind: FileTypeTest) -> None:
+        real_fsync = os.fsync
 
-        def lie(fd: int) -> None:
+        def failing_fsync(fd: int) -> None:
             if kind(os.fstat(fd).st_mode):
                 disk.turn_read_only()
             else:
-                flush(fd)
+                real_fsync(fd)
 
-        monkeypatch.setattr(os, "fsync", lie)
+        monkeypatch.setattr(os, "fsync", failing_fsync)
 
-    return strike
+    return arm
 
 
-def test_a_flush_of_a_directory_that_only_seemed_to_succeed_is_noticed(
-    disk: LoopDisk, struck: Callable[[KindOfFile], None]
+def test_flush_directory_detects_a_silently_failed_fsync(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None]
 ) -> None:
     flush_directory(disk.path)
     assert list(disk.path.glob(".*")) == []
-    struck(stat.S_ISDIR)
+    fail_next_flush(stat.S_ISDIR)
     with pytest.raises(OSError, match="Read-only file system"):
         flush_directory(disk.path)
 
 
-@pytest.mark.parametrize("pages", [1, 2], ids=["as it is", "longer"])
-def test_a_flush_of_a_file_that_only_seemed_to_succeed_is_noticed(
-    disk: LoopDisk, struck: Callable[[KindOfFile], None], pages: int
+@pytest.mark.parametrize("pages", [1, 2], ids=["same size", "grown"])
+def test_preallocate_detects_a_silently_failed_fsync(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None], pages: int
 ) -> None:
     file = disk.path / "file"
     file.touch()
     preallocate(file, PAGE_BYTES)
     assert file.read_bytes() == bytes(PAGE_BYTES)
-    struck(stat.S_ISREG)
+    fail_next_flush(stat.S_ISREG)
     with pytest.raises(OSError, match="Read-only file system"):
         preallocate(file, pages * PAGE_BYTES)
 
 
-def test_a_log_whose_growth_only_seemed_durable_refuses_the_write(
-    disk: LoopDisk, struck: Callable[[KindOfFile], None]
+def test_log_write_fails_if_fsync_silently_fails_while_the_file_grows(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None]
 ) -> None:
     with closing(LmdbLog.create(disk.path / "log", IDENTITY)) as log:
-        struck(stat.S_ISREG)
+        fail_next_flush(stat.S_ISREG)
         with pytest.raises(LogWriteFailed, match="Read-only file system"):
             log.write(LogWrite(chain(FIRST_BYTES // 4_000, body_bytes=4_000)))
 
 
-@pytest.mark.parametrize("kind", [stat.S_ISREG, stat.S_ISDIR], ids=["its content", "its name"])
-def test_a_log_whose_creation_only_seemed_durable_is_not_created(
-    disk: LoopDisk, struck: Callable[[KindOfFile], None], kind: KindOfFile
+@pytest.mark.parametrize("kind", [stat.S_ISREG, stat.S_ISDIR], ids=["file", "directory"])
+def test_log_creation_fails_if_fsync_silently_fails(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None], kind: FileTypeTest
 ) -> None:
-    struck(kind)
+    fail_next_flush(kind)
     with pytest.raises(LogError, match="Read-only file system"):
         LmdbLog.create(disk.path / "log", IDENTITY)
 
 
-def test_a_log_that_a_killed_writer_left_unflushed_is_not_opened_on_a_flush_that_only_seemed_to_succeed(
-    disk: LoopDisk, struck: Callable[[KindOfFile], None]
+def test_opening_a_log_fails_if_fsync_silently_fails(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None]
 ) -> None:
     LmdbLog.create(disk.path / "log", IDENTITY).close()
-    struck(stat.S_ISREG)
+    fail_next_flush(stat.S_ISREG)
     with pytest.raises(LogError, match="Read-only file system"):
         LmdbLog.open(disk.path / "log")
 
 
-def test_a_register_that_only_seemed_durable_is_refused(disk: LoopDisk, struck: Callable[[KindOfFile], None]) -> None:
+def test_saving_the_register_fails_if_fsync_silently_fails(
+    disk: LoopDisk, fail_next_flush: Callable[[FileTypeTest], None]
+) -> None:
     path = disk.path / "register"
     witness_state_file.create(path, b"first")
-    struck(stat.S_ISDIR)
+    fail_next_flush(stat.S_ISDIR)
     with pytest.raises(LogWriteFailed, match="Read-only file system"):
         witness_state_file.save(path, b"second")
 
 
-def test_a_commit_writes_only_over_what_is_durable(tmp_path: Path) -> None:
+def test_commit_never_writes_past_the_durable_end_of_the_file(tmp_path: Path) -> None:
     try:
-        calls = recorded(compiled(tmp_path), tmp_path / "recorded", seed=5, writes=40)
-    except UnsupportedHost as why:
-        pytest.skip(str(why))
-    growths, ends = _growths(calls)
-    assert growths >= 2, "else nothing was tried"
-    assert ends == [], "pages were written past the durable end of the file"
+        calls = record_calls(compile_recorder(tmp_path), tmp_path / "recorded", seed=5, writes=40)
+    except UnsupportedHost as error:
+        pytest.skip(str(error))
+    growths, unsafe_write_ends = _growths(calls)
+    assert growths >= 2, "the file must grow for this test to be meaningful"
+    assert unsafe_write_ends == [], "pages were written past the durable end of the file"
 
 
 def _growths(calls: tuple[Call, ...]) -> tuple[int, list[int]]:
-    """How often the file grew by durable zeros, and the ends of other writes past what was durable, from the first
-    acknowledgement on."""
-    durable = written = growths = 0
-    acknowledged = False
-    ends = []
+    """Return how often the file grew durably, and the end offsets of data writes past its durable size.
+
+    Calls before the first acknowledgement are ignored.
+    """
+    durable_size = written_size = growths = 0
+    is_acknowledged = False
+    unsafe_write_ends = []
     for call in calls:
         end = call.offset + len(call.data)
         match call.kind:
             case Kind.WRITE:
-                if acknowledged and end > durable and any(call.data):
-                    ends.append(end)
-                written = max(written, end)
+                if is_acknowledged and end > durable_size and any(call.data):
+                    unsafe_write_ends.append(end)
+                written_size = max(written_size, end)
             case Kind.FLUSH:
-                growths += acknowledged and written > durable
-                durable = written
+                growths += is_acknowledged and written_size > durable_size
+                durable_size = written_size
             case Kind.ACKNOWLEDGED:
-                acknowledged = True
-    return growths, ends
+                is_acknowledged = True
+    return growths, unsafe_write_ends
 
 
-def test_a_log_that_had_not_grown_ahead_goes_on(tmp_path: Path) -> None:
-    """As versions before this left it: the file ends with its last page."""
+def test_log_without_preallocated_space_accepts_writes(tmp_path: Path) -> None:
+    """Earlier releases did not preallocate, so their files end at the last page."""
     path = tmp_path / "log"
     batches = chain(20, body_bytes=4_000)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         log.write(LogWrite(batches[:10]))
-    used = len((path / DATA_FILE).read_bytes().rstrip(b"\0"))
-    os.truncate(path / DATA_FILE, used + -used % PAGE_BYTES)
+    used_bytes = len((path / DATA_FILE).read_bytes().rstrip(b"\0"))
+    os.truncate(path / DATA_FILE, used_bytes + -used_bytes % PAGE_BYTES)
     with closing(LmdbLog.open(path)) as log:
         log.write(LogWrite(batches[10:]))
         assert list(log.batches()) == batches
     assert verify(path).damage is None
 
 
-def test_a_page_number_out_of_all_reason_does_not_fill_the_disk(tmp_path: Path) -> None:
+def test_huge_last_page_number_is_rejected_without_growing_the_file(tmp_path: Path) -> None:
     path = tmp_path / "log"
     LmdbLog.create(path, IDENTITY).close()
     size = (path / DATA_FILE).stat().st_size

@@ -1,5 +1,4 @@
-"""An instrument that is told to end leaves nothing behind and says so with its exit code; what a killed one left is
-removed by the next."""
+"""An interrupted proof cleans up and exits with status 130. The next proof removes what a killed one left behind."""
 
 from __future__ import annotations
 
@@ -19,41 +18,41 @@ from tests.packaging.environments import REPOSITORY
 from tests.process.running_cluster import environ, wait_for
 from tests.waiting import WITHIN_S
 
-AROUND = Path("/dev/shm")
-TOLD_TO_END = 130
+SCRATCH_ROOT = Path("/dev/shm")
+INTERRUPTED = 130
 
 
-@pytest.mark.skipif(not AROUND.is_dir(), reason="no directory in memory to look into")
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_an_instrument_that_is_told_to_end_leaves_nothing(number: signal.Signals) -> None:
+@pytest.mark.skipif(not SCRATCH_ROOT.is_dir(), reason="requires /dev/shm")
+@pytest.mark.parametrize("signal_number", [signal.SIGINT, signal.SIGTERM])
+def test_interrupted_proof_exits_with_130_and_removes_its_files(signal_number: signal.Signals) -> None:
     command = [sys.executable, "-m", "tests.crash.crash_states", "--count", "10000000", "--seed", "3"]
     with subprocess.Popen(
         command, cwd=REPOSITORY, env=environ(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         process_group=0, preexec_fn=partial(die_with_parent, os.getpid()),
     ) as process:  # fmt: skip
-        left = f"{PREFIX}{process.pid}-*"
-        wait_for(lambda: list(AROUND.glob(f"{left}/state")), "a state that its child looks at")
-        os.killpg(process.pid, number)  # as a terminal does: every process of it
-        _, said = process.communicate(timeout=WITHIN_S)
-    assert process.returncode == TOLD_TO_END
-    assert said.split() == ["seed", "3"]
-    assert list(AROUND.glob(left)) == []
+        scratch_pattern = f"{PREFIX}{process.pid}-*"
+        wait_for(lambda: list(SCRATCH_ROOT.glob(f"{scratch_pattern}/state")), "the child to check a state")
+        os.killpg(process.pid, signal_number)  # signal the whole group, as a terminal does
+        _, stderr = process.communicate(timeout=WITHIN_S)
+    assert process.returncode == INTERRUPTED
+    assert stderr.split() == ["seed", "3"]
+    assert list(SCRATCH_ROOT.glob(scratch_pattern)) == []
 
 
-@pytest.mark.parametrize("waited_for", [True, False])
-def test_what_a_killed_process_left_is_removed_and_what_a_running_one_uses_is_not(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, waited_for: bool
+@pytest.mark.parametrize("is_reaped", [True, False])
+def test_scratch_removes_directories_of_dead_processes_only(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_reaped: bool
 ) -> None:
-    monkeypatch.setattr(disks, "_around", lambda: tmp_path)
-    ended = subprocess.Popen([sys.executable, "-c", ""])
-    if waited_for:
-        ended.wait()
+    monkeypatch.setattr(disks, "_scratch_root", lambda: tmp_path)
+    dead_process = subprocess.Popen([sys.executable, "-c", ""])
+    if is_reaped:
+        dead_process.wait()
     else:
-        os.waitid(os.P_PID, ended.pid, os.WEXITED | os.WNOWAIT)
-    orphan, used = tmp_path / f"{PREFIX}{ended.pid}-x", tmp_path / f"{PREFIX}{os.getpid()}-x"
-    for directory in (orphan / "disk", used):
+        os.waitid(os.P_PID, dead_process.pid, os.WEXITED | os.WNOWAIT)
+    orphan, live_directory = tmp_path / f"{PREFIX}{dead_process.pid}-x", tmp_path / f"{PREFIX}{os.getpid()}-x"
+    for directory in (orphan / "disk", live_directory):
         directory.mkdir(parents=True)
-    with scratch() as mine:
-        assert set(tmp_path.iterdir()) == {mine, used}
-    assert set(tmp_path.iterdir()) == {used}
-    ended.wait()
+    with scratch() as new_directory:
+        assert set(tmp_path.iterdir()) == {new_directory, live_directory}
+    assert set(tmp_path.iterdir()) == {live_directory}
+    dead_process.wait()

@@ -1,20 +1,20 @@
-"""Whether a fault struck, read from what strace says."""
+"""Detecting injected faults in strace's output."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.crash.injection import has_struck
+from tests.crash.injection import was_injected
 
-STRUCK = {
+INJECTED = {
     "in one line": "7 fdatasync(5</x/log/data.mdb>) = -1 EIO (Input/output error) (INJECTED)\n",
     "in two": (
         "7  fdatasync(5</x/log/data.mdb> <unfinished ...>\n"
-        "8  pwrite64(6</x/log/other>, \"\", 1, 0) = 1\n"
+        '8  pwrite64(6</x/log/other>, "", 1, 0) = 1\n'
         "7  <... fdatasync resumed>) = -1 EIO (Input/output error) (INJECTED)\n"
     ),
 }
-MISSED = {
+NOT_INJECTED = {
     "another file": "7 pwrite64(5</x/log/last-write>, \"\", 1, 0) = -1 EIO (Input/output error) (INJECTED)\n",
     "another call": "7 fdatasync(5</x/log/data.mdb>) = 0\n",
     "another thread's": (
@@ -26,11 +26,11 @@ MISSED = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("how", STRUCK)
-def test_a_call_on_the_file_that_was_made_to_fail_has_struck(how: str) -> None:
-    assert has_struck(STRUCK[how], "data.mdb")
+@pytest.mark.parametrize("case", INJECTED)
+def test_injected_failure_on_the_file_is_detected(case: str) -> None:
+    assert was_injected(INJECTED[case], "data.mdb")
 
 
-@pytest.mark.parametrize("how", MISSED)
-def test_anything_else_has_not(how: str) -> None:
-    assert not has_struck(MISSED[how], "data.mdb")
+@pytest.mark.parametrize("case", NOT_INJECTED)
+def test_trace_without_an_injected_failure_on_the_file_does_not_match(case: str) -> None:
+    assert not was_injected(NOT_INJECTED[case], "data.mdb")

@@ -1,4 +1,4 @@
-"""A disk that forgot its last write: found by the number of that write, or else by the primary it had told (R2)."""
+"""A disk that lost its last write is detected by the last-write marker, or else by the primary (R2)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.unit.replication.driver import CLUSTER, A, B, Driver
 
 @pytest.fixture
 def primary() -> Driver:
-    """Node `a`, with `b` in sync; two batches follow."""
+    """Primary `a` with backup `b` in sync, after two further batches."""
     driver = Driver()
     driver.become_primary()
     driver.join()
@@ -36,15 +36,15 @@ def primary() -> Driver:
 
 @pytest.fixture
 def path(primary: Driver, tmp_path: Path) -> Path:
-    """The log of `b`: it had stored all of the primary's batches, then its disk put an old meta page back."""
+    """The log of `b`, which stored all of the primary's batches before its disk restored old meta pages."""
     path = tmp_path / "b"
-    *before, last = primary.log.batches()
+    *earlier_batches, last_batch = primary.log.batches()
     with closing(LmdbLog.create(path, NodeIdentity(CLUSTER, B.node, B.incarnation))) as log:
-        log.write(LogWrite(before, records=[("register", _register(primary).pack())]))
-        old = (path / DATA_FILE).read_bytes()[: META_PAGES * PAGE_BYTES]
-        log.write(LogWrite([last]))
+        log.write(LogWrite(earlier_batches, records=[("register", _register(primary).pack())]))
+        old_meta_pages = (path / DATA_FILE).read_bytes()[: META_PAGES * PAGE_BYTES]
+        log.write(LogWrite([last_batch]))
     with (path / DATA_FILE).open("r+b") as file:
-        file.write(old)
+        file.write(old_meta_pages)
     return path
 
 
@@ -54,23 +54,25 @@ def _register(primary: Driver) -> Register:
     return register
 
 
-def test_the_number_of_its_last_write_shows_it_at_start(path: Path) -> None:
+def test_last_write_marker_reveals_a_rollback_at_startup(path: Path) -> None:
     with pytest.raises(LogDamaged, match="it contains only 1 of 2 durable writes"):
         verify_in_child(path)
 
 
-def test_without_that_number_the_primary_that_counted_on_it_stops_it(primary: Driver, path: Path) -> None:
+def test_primary_halts_a_rolled_back_backup_that_has_no_marker(primary: Driver, path: Path) -> None:
     batches = list(primary.log.batches())
     primary.ack(seq=batches[-1].last_seq)
     (path / LAST_WRITE_FILE).unlink()
-    assert verify_in_child(path).head == head_of(batches[-2]), "nothing in the file shows it"
+    assert verify_in_child(path).head == head_of(batches[-2]), "the file alone must look valid"
     with closing(LmdbLog.open(path)) as log:
         backup = Replica(log, [Ledger()], Timing(), primary.now)
         [fetch] = [
-            tell.message for tell in backup.tick(primary.now) if isinstance(tell, SendMessage) and tell.node == "a"
+            effect.message
+            for effect in backup.tick(primary.now)
+            if isinstance(effect, SendMessage) and effect.node == "a"
         ]
         assert isinstance(fetch, Fetch) and fetch.after_seq == batches[-2].last_seq
         primary.deliver(fetch)
-        [stop] = primary.sent(RolledBack, B.node)
-        halts = [effect for effect in backup.step(stop, A.node, primary.now) if isinstance(effect, Halt)]
+        [rolled_back] = primary.sent(RolledBack, B.node)
+        halts = [effect for effect in backup.step(rolled_back, A.node, primary.now) if isinstance(effect, Halt)]
         assert [halt.code for halt in halts] == ["ROLLED_BACK"]

@@ -1,4 +1,4 @@
-"""The instruments' own judgement: what each calls lost, altered, rolled back or served."""
+"""How the proofs classify a log: lost, altered, rolled back or served."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ import pytest
 from es.log.last_write_marker import LAST_WRITE_FILE
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from tests.crash.damage import PAGE_BYTES
-from tests.crash.damaged_files import DETECTED, HARMLESS, ROLLED_BACK, SERVED, WRITES, judged
-from tests.crash.history import IDENTITY, History, fault_at, fault_on_start
+from tests.crash.damaged_files import DETECTED, HARMLESS, ROLLED_BACK, SERVED, WRITES, classify
+from tests.crash.history import IDENTITY, History, fault_at, fault_at_startup
 from tests.crash.writer_process import WriterProcess
 
 SEED = 5
 
 
-def written(path: Path, writes: int, seed: int = SEED) -> Path:
+def write_log(path: Path, writes: int, seed: int = SEED) -> Path:
     history = History(seed)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         for number in range(1, writes + 1):
@@ -27,69 +27,69 @@ def written(path: Path, writes: int, seed: int = SEED) -> Path:
     return path
 
 
-def kind(path: Path, acknowledged: int, begun: int) -> str | None:
-    fault = fault_at(path, History(SEED), acknowledged, begun)
+def fault_kind(path: Path, acknowledged: int, started: int) -> str | None:
+    fault = fault_at(path, History(SEED), acknowledged, started)
     return fault.kind if fault else None
 
 
-def test_a_history_is_the_same_every_time() -> None:
-    ahead = History(SEED)
-    ahead.step(9)
-    assert ahead.step(4) == History(SEED).step(4)
+def test_history_depends_only_on_its_seed() -> None:
+    history = History(SEED)
+    history.step(9)
+    assert history.step(4) == History(SEED).step(4)
     assert History(SEED).step(9) != History(SEED + 1).step(9)
 
 
 @pytest.mark.parametrize(
-    ("acknowledged", "begun", "expected"), [(6, 6, None), (5, 7, None), (7, 7, "lost"), (4, 5, "altered")]
+    ("acknowledged", "started", "expected"), [(6, 6, None), (5, 7, None), (7, 7, "lost"), (4, 5, "altered")]
 )
-def test_a_log_holds_every_acknowledged_write_and_none_that_had_not_begun(
-    tmp_path: Path, acknowledged: int, begun: int, expected: str | None
+def test_missing_acknowledged_write_is_lost_and_unstarted_write_is_altered(
+    tmp_path: Path, acknowledged: int, started: int, expected: str | None
 ) -> None:
-    assert kind(written(tmp_path / "log", 6), acknowledged, begun) == expected
+    assert fault_kind(write_log(tmp_path / "log", 6), acknowledged, started) == expected
 
 
-def test_another_history_is_altered(tmp_path: Path) -> None:
-    assert kind(written(tmp_path / "log", 6, seed=SEED + 1), 0, 6) == "altered"
+def test_log_of_another_history_is_classified_as_altered(tmp_path: Path) -> None:
+    assert fault_kind(write_log(tmp_path / "log", 6, seed=SEED + 1), 0, 6) == "altered"
 
 
-def test_all_that_a_writer_has_acknowledged_is_heard(tmp_path: Path) -> None:
+def test_all_acknowledgements_are_read_after_the_writer_exits(tmp_path: Path) -> None:
     with WriterProcess(tmp_path / "log", SEED, 50) as writer:
-        os.waitid(os.P_PID, writer.pid, os.WEXITED | os.WNOWAIT)  # all of it stands in the pipe by then
-        writer.hear(1)
-        assert writer.hear_to_the_end() == 0
+        os.waitid(os.P_PID, writer.pid, os.WEXITED | os.WNOWAIT)  # all output is in the pipe by now
+        writer.wait_for_lines(1)
+        assert writer.wait_for_exit() == 0
         assert (writer.acknowledged, writer.refusal) == (50, None)
 
 
-def test_a_log_that_is_not_there_is_lost_once_its_creation_was_acknowledged(tmp_path: Path) -> None:
-    assert fault_on_start(tmp_path, History(SEED), -1) is None
-    fault = fault_on_start(tmp_path, History(SEED), 0)
+def test_missing_log_is_lost_only_if_its_creation_was_acknowledged(tmp_path: Path) -> None:
+    assert fault_at_startup(tmp_path, History(SEED), -1) is None
+    fault = fault_at_startup(tmp_path, History(SEED), 0)
     assert fault is not None and fault.kind == "lost"
 
 
-def whole(path: Path) -> None:
-    """Nothing happens to it."""
+def leave_intact(path: Path) -> None:
+    """Do not corrupt the log."""
 
 
-def cut_short(path: Path) -> None:
+def truncate_file(path: Path) -> None:
     os.truncate(path / DATA_FILE, 3 * PAGE_BYTES)
 
 
-def forgotten(path: Path) -> None:
+def remove_marker(path: Path) -> None:
     (path / LAST_WRITE_FILE).unlink()
 
 
 @pytest.mark.parametrize(
-    ("writes", "seed", "harm", "ending"),
+    ("writes", "seed", "corrupt", "outcome"),
     [
-        (WRITES, SEED, whole, HARMLESS),
-        (WRITES, SEED, cut_short, DETECTED),
-        (WRITES - 1, SEED, forgotten, ROLLED_BACK),
-        (WRITES, SEED + 1, whole, SERVED),
+        (WRITES, SEED, leave_intact, HARMLESS),
+        (WRITES, SEED, truncate_file, DETECTED),
+        (WRITES - 1, SEED, remove_marker, ROLLED_BACK),
+        (WRITES, SEED + 1, leave_intact, SERVED),
     ],
 )
-def test_endings_of_a_damaged_log(
-    tmp_path: Path, writes: int, seed: int, harm: Callable[[Path], None], ending: str
+def test_corrupted_log_is_classified_by_outcome(
+    tmp_path: Path, writes: int, seed: int, corrupt: Callable[[Path], None], outcome: str
 ) -> None:
-    path = written(tmp_path / "log", writes, seed)
-    harm(path)
-    assert judged(path, History(SEED)).ending == ending
+    path = write_log(tmp_path / "log", writes, seed)
+    corrupt(path)
+    assert classify(path, History(SEED)).outcome == outcome

@@ -1,4 +1,4 @@
-"""A writer ends with whoever started it, however that ends, and so does one that runs under another program."""
+"""A writer exits when its parent dies, even if it runs under another program."""
 
 from __future__ import annotations
 
@@ -21,45 +21,45 @@ import sys
 from pathlib import Path
 from tests.crash.writer_process import WriterProcess
 with WriterProcess(Path(sys.argv[1]), 7, prefix=sys.argv[2:]) as writer:
-    writer.hear(1)
+    writer.wait_for_lines(1)
     print(writer.pid, flush=True)
     input()
 """
 
 
 HANGS = ("sh", "-c", "echo 0; exec sleep 1000")
-"""In the place of a writer whose disk hangs: one that writes ends by itself when its reader is gone."""
+"""Simulates a writer with a hung disk. An active writer would exit anyway when its output pipe closes."""
 
 STRACE = ("strace", "-f", "-qq", "-o", "/dev/null")
 
 
 @pytest.mark.parametrize("prefix", [(), HANGS, STRACE], ids=["writing", "hanging", "under strace"])
-def test_a_writer_does_not_outlive_a_starter_that_is_killed(tmp_path: Path, prefix: tuple[str, ...]) -> None:
+def test_writer_exits_when_its_parent_is_killed(tmp_path: Path, prefix: tuple[str, ...]) -> None:
     if prefix is STRACE:
         try:
             check_permitted()
-        except UnsupportedHost as why:
-            pytest.skip(str(why))
+        except UnsupportedHost as error:
+            pytest.skip(str(error))
     command = [sys.executable, "-c", PROGRAM, str(tmp_path / "log"), *prefix]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as starter:
-        assert starter.stdout is not None
-        group = int(starter.stdout.readline())
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as parent:
+        assert parent.stdout is not None
+        group = int(parent.stdout.readline())
         members = _members(group)
-        ends = [os.pidfd_open(pid) for pid in members]
-        starter.kill()
+        pidfds = [os.pidfd_open(pid) for pid in members]
+        parent.kill()
     try:
         assert members
-        for end in ends:
-            assert select.select([end], [], [], WITHIN_S)[0], "it goes on writing"
+        for pidfd in pidfds:
+            assert select.select([pidfd], [], [], WITHIN_S)[0], "the writer is still running"
     finally:
-        for end in ends:
-            os.close(end)
+        for pidfd in pidfds:
+            os.close(pidfd)
         with suppress(ProcessLookupError):
             os.killpg(group, signal.SIGKILL)
 
 
 def _members(group: int) -> list[int]:
-    """The processes of a process group."""
+    """Return the pids in a process group."""
     pids = (int(path.name) for path in Path("/proc").iterdir() if path.name.isdigit())
     return [pid for pid in pids if _group_of(pid) == group]
 

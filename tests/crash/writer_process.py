@@ -1,4 +1,4 @@
-"""A running writer (tests.crash.writer), seen from outside."""
+"""Run tests.crash.writer as a subprocess and read its output."""
 
 from __future__ import annotations
 
@@ -16,69 +16,71 @@ from types import TracebackType
 from nodes.process.parent_death import die_with_parent
 
 WRITES_MAX = 1_000_000
-"""For a writer that something else ends."""
+"""Effectively unlimited, for a writer that a fault will stop."""
 ENDS_WITHIN_S = 60.0
 READ_BYTES = 65_536
 FAILED = "failed "
 
 
 class WriterProcess:
-    """Started at once; a context that ends it, whatever happens, and the kernel does if this process is killed.
-    `prefix` is a command that runs another and does not outlive it."""
+    """A writer that starts at once, and is killed when the block exits or this process dies.
+
+    `prefix` is a wrapper command, such as strace, that exits with the writer.
+    """
 
     def __init__(
         self, log: Path, seed: int, writes: int = WRITES_MAX, *weaknesses: str, prefix: Sequence[str] = ()
     ) -> None:
         arguments = [str(log), str(seed), str(writes), "/dev/stdout", *weaknesses]
         command = [*prefix, sys.executable, "-m", "tests.crash.writer", *arguments]
-        dies = partial(die_with_parent, os.getpid())
+        die_with_this_process = partial(die_with_parent, os.getpid())
         self._process = subprocess.Popen(
-            command, stdout=subprocess.PIPE, bufsize=0, process_group=0, preexec_fn=dies
+            command, stdout=subprocess.PIPE, bufsize=0, process_group=0, preexec_fn=die_with_this_process
         )
-        self._heard = b""
+        self._output = b""
 
-    def hear(self, lines: int) -> None:
-        """Wait until it has said so many lines or ended, or for as long as it may take to end."""
-        self._hear(lambda: self._heard.count(b"\n") >= lines)
+    def wait_for_lines(self, lines: int) -> None:
+        """Wait until the writer has printed `lines` lines or exited, or the timeout has passed."""
+        self._read_until(lambda: self._output.count(b"\n") >= lines)
 
-    def hear_to_the_end(self) -> int | None:
-        """Its exit status once it has ended; None if it did not end in time and was killed."""
-        ended = self._hear(lambda: False)
+    def wait_for_exit(self) -> int | None:
+        """Return the writer's exit status, or None if it timed out and was killed."""
+        has_exited = self._read_until(lambda: False)
         self._kill()
-        return self._process.returncode if ended else None
+        return self._process.returncode if has_exited else None
 
-    def _hear(self, enough: Callable[[], bool]) -> bool:
-        """Take in what it says until that is enough; True if it has closed its output instead."""
+    def _read_until(self, is_enough: Callable[[], bool]) -> bool:
+        """Read output until `is_enough()` or the timeout. Returns True if the writer closed its output first."""
         assert self._process.stdout is not None
         deadline_s = time.monotonic() + ENDS_WITHIN_S
-        while not enough() and (left_s := deadline_s - time.monotonic()) > 0:
-            if select.select([self._process.stdout], [], [], left_s)[0]:
-                said = self._process.stdout.read(READ_BYTES)
-                if not said:
+        while not is_enough() and (remaining_s := deadline_s - time.monotonic()) > 0:
+            if select.select([self._process.stdout], [], [], remaining_s)[0]:
+                chunk = self._process.stdout.read(READ_BYTES)
+                if not chunk:
                     self._process.wait(ENDS_WITHIN_S)
                     return True
-                self._heard += said
+                self._output += chunk
         return False
 
     @property
     def pid(self) -> int:
-        """Its process id, or its prefix's."""
+        """The pid of the writer, or of its wrapper command."""
         return self._process.pid
 
     @property
-    def _said(self) -> list[str]:
-        return self._heard.decode().splitlines()
+    def _lines(self) -> list[str]:
+        return self._output.decode().splitlines()
 
     @property
     def acknowledged(self) -> int:
-        """Number of the write acknowledged last; 0 is the creation, -1 not even that."""
-        return max((int(line) for line in self._said if line.isdigit()), default=-1)
+        """The number of the last acknowledged write: 0 for the log's creation, -1 for none."""
+        return max((int(line) for line in self._lines if line.isdigit()), default=-1)
 
     @property
     def refusal(self) -> str | None:
-        """Code of the error with which the log refused to go on, if it did."""
-        last = self._said[-1] if self._said else ""
-        return last.split()[1] if last.startswith(FAILED) else None
+        """The code of the error that stopped the writer, if any."""
+        last_line = self._lines[-1] if self._lines else ""
+        return last_line.split()[1] if last_line.startswith(FAILED) else None
 
     def __enter__(self) -> WriterProcess:
         return self
@@ -91,7 +93,7 @@ class WriterProcess:
         self._process.stdout.close()
 
     def _kill(self) -> None:
-        """Together with what its prefix has started."""
+        """Kill the writer's whole process group."""
         if self._process.poll() is None:
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()

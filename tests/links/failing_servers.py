@@ -1,9 +1,8 @@
-"""`python -m tests.links.failing_servers`: the disk of a server of a running cluster fails, hangs, or takes
-it along.
+"""`python -m tests.links.failing_servers`: a running server's disk fails or hangs, or the server dies in a write.
 
-Each run lets one server's next disk calls meet a fault while clients work. A server whose disk fails must end
-itself and say why, one whose disk hangs must give its role away; the other goes on, and results come. The server
-is started again, and in the end both logs must be equal and bear out every result that any client saw.
+Each run injects a fault into one server's next disk calls under client load. A server whose disk fails must exit and
+report why; a server whose disk hangs must give up its role. The other server must keep producing results. The failed
+server is restarted. At the end, both logs must be equal and consistent with every result that a client saw.
 """
 
 from __future__ import annotations
@@ -35,42 +34,44 @@ FAILS = (("fdatasync", "error=EIO"), ("pwrite64", "error=ENOSPC"), ("writev", "e
 HANGS = (("fdatasync", "delay_enter=3000000"),)
 DIES = (("fdatasync", "signal=KILL"), ("pwrite64", "signal=KILL"), ("writev", "signal=KILL"))
 CASES = tuple(product((*FAILS, *HANGS, *DIES), (True, False)))
-"""A fault (call, what happens), and whether the active server meets it or the other one."""
+"""Pairs of a fault (system call, effect) and whether it is injected into the active server."""
 
 FIRST_CALLS = 5
-"""The fault strikes from one of so many next calls on."""
+"""The fault starts at one of the next FIRST_CALLS calls."""
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
-STRUCK_WITHIN_S = 20.0
+EXIT_WITHIN_S = 20.0
 RESULT_WITHIN_S = 30.0
 
 
 @dataclass(slots=True)
 class Tally:
-    """What is wrong, how often each case was met, and what the clients were told."""
+    """The problems found, the number of runs of each case, and the clients' result counts."""
 
-    wrongs: list[str] = field(default_factory=list)
-    met: Counter[str] = field(default_factory=Counter)
+    problems: list[str] = field(default_factory=list)
+    runs_by_case: Counter[str] = field(default_factory=Counter)
     results: int = 0
     accepted: int = 0
 
 
 def failing_servers(count: int, seed: int) -> RunSeriesSummary:
-    """`count` faults, each case in turn. A new cluster for each turn of all: a server that comes back reads its whole
-    log, and that grows with every fault."""
+    """Inject `count` faults, cycling through the cases.
+
+    Each cycle uses a new cluster, because a restarted server reads its whole log, which grows with every fault.
+    """
     check_permitted()
-    began_s = time.monotonic()
-    drawn = random.Random(f"failing servers {seed}")
-    found = Tally()
-    for first in range(0, count, len(CASES)):
-        _strike_each(range(first, min(first + len(CASES), count)), drawn, seed + first, found)
-    failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in found.wrongs)
-    details = {"seed": seed, "results": found.results, "accepted": found.accepted, **found.met}
-    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    started_s = time.monotonic()
+    rng = random.Random(f"failing servers {seed}")
+    tally = Tally()
+    for first_number in range(0, count, len(CASES)):
+        _run_cases(range(first_number, min(first_number + len(CASES), count)), rng, seed + first_number, tally)
+    failures = tuple(CheckFailure(problem, replay(NAME, count, seed)) for problem in tally.problems)
+    details = {"seed": seed, "results": tally.results, "accepted": tally.accepted, **tally.runs_by_case}
+    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - started_s, 1), details)
 
 
-def _strike_each(numbers: range, drawn: random.Random, seed: int, found: Tally) -> None:
-    """The faults of these numbers, one after the other, on one cluster under load."""
-    wrongs = found.wrongs
+def _run_cases(numbers: range, rng: random.Random, seed: int, tally: Tally) -> None:
+    """Inject the numbered faults in sequence into one cluster under load."""
+    problems = tally.problems
     with scratch() as directory:
         config = prepare(directory, base_port=free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={})
         with running_cluster(directory, config) as cluster:
@@ -78,65 +79,69 @@ def _strike_each(numbers: range, drawn: random.Random, seed: int, found: Tally) 
             load.start()
             try:
                 for number in numbers:
-                    (call, fault), active = CASES[number % len(CASES)]
-                    lasting = "+" if (call, fault) in FAILS else ""
-                    injection = Injection(call, fault, f"{drawn.randint(1, FIRST_CALLS)}{lasting}")
-                    wrong = _strike(cluster, load, injection, active, directory)
-                    case = f"{'active' if active else 'passive'}, {call} {fault}"
-                    found.met[case] += 1
-                    wrongs += [f"run {number}, {case}: {wrong}"] if wrong else []
+                    (call, fault), is_active = CASES[number % len(CASES)]
+                    repeat_suffix = "+" if (call, fault) in FAILS else ""
+                    injection = Injection(call, fault, f"{rng.randint(1, FIRST_CALLS)}{repeat_suffix}")
+                    problem = _inject(cluster, load, injection, is_active, directory)
+                    case = f"{'active' if is_active else 'passive'}, {call} {fault}"
+                    tally.runs_by_case[case] += 1
+                    problems += [f"run {number}, {case}: {problem}"] if problem else []
                 load.drain()
                 until(lambda: load.in_flight == 0, RESULT_WITHIN_S, [load])
                 verdict = judge(config, [load], began_seq=0)
             finally:
                 load.close()
-    wrongs += verdict.broken()
-    found.results += verdict.results
-    found.accepted += len(load.journal.accepted)
+    problems += verdict.broken()
+    tally.results += verdict.results
+    tally.accepted += len(load.journal.accepted)
 
 
-def _strike(
-    cluster: RunningCluster, load: SustainedLoad, injection: Injection, active: bool, directory: Path
+def _inject(
+    cluster: RunningCluster, load: SustainedLoad, injection: Injection, is_active: bool, directory: Path
 ) -> str | None:
-    """Let one server meet the fault, wait until results come again, heal. What was wrong with that, if anything."""
+    """Inject a fault into one server, wait for new results and restore the cluster. Returns the problem, if any."""
     servers = await_ready(cluster)["servers"]
-    struck = next(server for server in servers if server["active"] is active)
+    target = next(server for server in servers if server["active"] is is_active)
     epoch = max(server["epoch"] for server in servers)
-    name, hangs = f"server-{struck['name']}", (injection.call, injection.fault) in HANGS
+    name, hangs = f"server-{target['name']}", (injection.call, injection.fault) in HANGS
     load.journal.await_epoch_after(epoch)
-    with attached(struck["pid"], injection, directory / "strace.said"):
-        ended = [] if hangs else _ended(cluster, load)
-        if ended != ([] if hangs else [name]):
-            return f"{ended or 'no process'} ended"
+    with attached(target["pid"], injection, directory / "strace.stderr"):
+        exited = [] if hangs else _wait_for_exits(cluster, load)
+        if exited != ([] if hangs else [name]):
+            return f"{exited or 'no process'} ended"
         if not until(lambda: load.journal.new_result is not None, RESULT_WITHIN_S, [load]):
-            return "no result came any more"
-    wrong = None
+            return "clients received no further result"
+    problem = None
     if not hangs:
-        said = (log_directory(directory) / f"{name}.log").read_text().splitlines()[-1]
-        wrong = _wrong_ending(cluster.supervisor.failure(name), said, injection)
+        last_line = (log_directory(directory) / f"{name}.log").read_text().splitlines()[-1]
+        problem = _check_exit(cluster.supervisor.failure(name), last_line, injection)
         cluster.supervisor.revive(name)
     await_ready(cluster)
-    return wrong
+    return problem
 
 
-def _ended(cluster: RunningCluster, load: SustainedLoad) -> list[str]:
-    ended: list[str] = []
+def _wait_for_exits(cluster: RunningCluster, load: SustainedLoad) -> list[str]:
+    exited: list[str] = []
 
-    def has_any_ended() -> bool:
-        ended.extend(cluster.supervisor.turn())
-        return bool(ended)
+    def has_any_exited() -> bool:
+        exited.extend(cluster.supervisor.turn())
+        return bool(exited)
 
-    until(has_any_ended, STRUCK_WITHIN_S, [load])
-    return ended
+    until(has_any_exited, EXIT_WITHIN_S, [load])
+    return exited
 
 
-def _wrong_ending(stopped: CommandExit, said: str, injection: Injection) -> str | None:
-    """A server whose disk fails names it in its last sentence; a kill is a kill."""
+def _check_exit(exit_error: CommandExit, last_line: str, injection: Injection) -> str | None:
+    """Check that a server whose disk failed reported it in its last log line, or that a killed one died of SIGKILL."""
     if (injection.call, injection.fault) in DIES:
-        return None if signal.SIGKILL.name in str(stopped) else f"it ended otherwise: {stopped}"
-    named = said.startswith(ERROR_PREFIX) and "could not be written" in said and stopped.exit_code == UNREACHABLE
-    return None if named else f"it did not say why it ended: {said}"
+        return None if signal.SIGKILL.name in str(exit_error) else f"the server was not killed: {exit_error}"
+    is_reported = (
+        last_line.startswith(ERROR_PREFIX)
+        and "could not be written" in last_line
+        and exit_error.exit_code == UNREACHABLE
+    )
+    return None if is_reported else f"the server did not report the disk failure: {last_line}"
 
 
 if __name__ == "__main__":
-    start(command(NAME, failing_servers, count=28, what="Let the disk of a running server fail, hang or kill."))
+    start(command(NAME, failing_servers, count=28, what="Inject disk faults into a running server."))

@@ -1,4 +1,4 @@
-"""Faults of links, processes and clocks that only tests do (ops.lab.drills.faults has the others)."""
+"""Link, process and clock faults that only tests inject. See ops.lab.drills.faults for the others."""
 
 from __future__ import annotations
 
@@ -23,44 +23,44 @@ from tests.links.wall_clock import set_clock
 CALLS_MAX: Final = 60
 STRACE_ENDS_WITHIN_S: Final = 20.0
 PERIOD_S: Final = 0.1
-"""Shorter than every time after which a process is taken for dead."""
+"""Shorter than every failure detection timeout."""
 
 QUOTA: Final = 0.2
 
 
 @dataclass(slots=True, frozen=True)
 class Flap:
-    """A cut that comes and goes."""
+    """Links that are cut and restored periodically."""
 
     cut: CutLinks
     every_ms: int
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
-        links, began_s = self.cut.resolved(scene), time.monotonic()
+        links, started_s = self.cut.resolved(context), time.monotonic()
 
-        def turn() -> bool:
-            is_cut = int((time.monotonic() - began_s) * 1_000 / self.every_ms) % 2 == 0
-            scene.lab.cut(links if is_cut else ())
+        def toggle_links() -> bool:
+            is_cut = int((time.monotonic() - started_s) * 1_000 / self.every_ms) % 2 == 0
+            context.lab.cut(links if is_cut else ())
             return True
 
         try:
-            yield turn
+            yield toggle_links
         finally:
-            scene.lab.cut(())
+            context.lab.cut(())
 
 
 @dataclass(slots=True, frozen=True)
 class Impair:
-    """Packets of every link are lost, delayed or doubled: in a `PacketLab`."""
+    """Packet loss, delay or duplication on every link. Requires a `PacketLab`."""
 
     impairment: Impairment
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
-        lab = scene.lab
+        lab = context.lab
         assert isinstance(lab, PacketLab)
         lab.impair(self.impairment)
         try:
@@ -71,15 +71,15 @@ class Impair:
 
 @dataclass(slots=True, frozen=True)
 class ClockJump:
-    """A process's wall clock moves at once. The cluster runs with `tests.links.wall_clock`."""
+    """A jump of one process's wall clock. The cluster must run with `tests.links.wall_clock`."""
 
     role: FaultTarget
     ahead_s: int
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
-        directory, process = scene.lab.config.witness.data.parent, scene.process(self.role)
+        directory, process = context.lab.config.witness.data.parent, context.process(self.role)
         set_clock(directory, process, self.ahead_s)
         try:
             yield lambda: True
@@ -89,22 +89,24 @@ class ClockJump:
 
 @dataclass(slots=True, frozen=True)
 class KillAtCall:
-    """SIGKILL for a process as one of its threads enters a system call for the n-th time; n is drawn. The process is
-    started again when the fault is undone."""
+    """SIGKILL when a thread of the process enters a system call for the n-th time, with n random.
+
+    The process is restarted when the fault is undone.
+    """
 
     role: FaultTarget
     call: str
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
         if shutil.which("strace") is None:
-            raise UnsupportedHost("kills at system calls are done with strace: apt-get install strace")
-        name = scene.process(self.role)
-        pid = scene.cluster.supervisor.pids()[name]
-        injection = f"inject={self.call}:signal=KILL:when={scene.drawn.randint(1, CALLS_MAX)}"
-        traced = ("-e", f"trace={self.call}", "-e", injection, "-p", str(pid))
-        command = ["strace", "-f", "-qq", "-o", "/dev/null", *traced]
+            raise UnsupportedHost("killing at a system call requires strace: apt-get install strace")
+        name = context.process(self.role)
+        pid = context.cluster.supervisor.pids()[name]
+        injection = f"inject={self.call}:signal=KILL:when={context.drawn.randint(1, CALLS_MAX)}"
+        trace_options = ("-e", f"trace={self.call}", "-e", injection, "-p", str(pid))
+        command = ["strace", "-f", "-qq", "-o", "/dev/null", *trace_options]
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as strace:
             try:
                 yield lambda: not runs(pid)
@@ -112,50 +114,50 @@ class KillAtCall:
                 strace.terminate()
                 strace.wait(STRACE_ENDS_WITHIN_S)
                 if not runs(pid):
-                    scene.cluster.supervisor.revive(name)
+                    context.cluster.supervisor.revive(name)
 
 
 @dataclass(slots=True, frozen=True)
 class Throttle:
-    """A process and its children run for a fifth of the time."""
+    """Limit a process and its children to a fifth of the time, by stopping and continuing them."""
 
     role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
-        group, done = scene.cluster.supervisor.pids()[scene.process(self.role)], Event()
+        group, stop_event = context.cluster.supervisor.pids()[context.process(self.role)], Event()
 
-        def turns() -> None:
-            while not done.wait(PERIOD_S * QUOTA):
+        def throttle() -> None:
+            while not stop_event.wait(PERIOD_S * QUOTA):
                 os.killpg(group, signal.SIGSTOP)
-                done.wait(PERIOD_S * (1 - QUOTA))
+                stop_event.wait(PERIOD_S * (1 - QUOTA))
                 os.killpg(group, signal.SIGCONT)
 
-        thread = Thread(target=turns, daemon=True)
+        thread = Thread(target=throttle, daemon=True)
         thread.start()
         try:
             yield lambda: True
         finally:
-            done.set()
+            stop_event.set()
             thread.join()
 
 
 @dataclass(slots=True, frozen=True)
 class NoDescriptors:
-    """A process can open nothing new. If that ends it, it is started again when the fault is undone."""
+    """Prevent a process from opening file descriptors. If it exits, it is restarted when the fault is undone."""
 
     role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
+    def applied(self, context: FaultContext) -> Iterator[IsOver]:
         """See DrillFault."""
-        name = scene.process(self.role)
-        pid = scene.cluster.supervisor.pids()[name]
-        taken = {int(one) for one in os.listdir(f"/proc/{pid}/fd")}
+        name = context.process(self.role)
+        pid = context.cluster.supervisor.pids()[name]
+        open_fds = {int(fd) for fd in os.listdir(f"/proc/{pid}/fd")}
         limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
-        free = next(number for number in range(len(taken) + 1) if number not in taken)
-        resource.prlimit(pid, resource.RLIMIT_NOFILE, (free, limits[1]))
+        first_free_fd = next(number for number in range(len(open_fds) + 1) if number not in open_fds)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (first_free_fd, limits[1]))
         try:
             yield lambda: True
         finally:
@@ -163,4 +165,4 @@ class NoDescriptors:
                 with suppress(ProcessLookupError):
                     resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
             else:
-                scene.cluster.supervisor.revive(name)
+                context.cluster.supervisor.revive(name)

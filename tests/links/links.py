@@ -1,8 +1,8 @@
-"""`python -m tests.links.links`: every way in which links, processes and clocks fail, on three hosts.
+"""`python -m tests.links.links`: inject link, process and clock faults into a cluster on three hosts.
 
-Each topology has a cluster of its own, which goes through it again and again; several topologies at once, each in
-a process of its own. Where namespaces are not permitted the same is done through relays on this host; what cannot
-be done there is skipped, and why is said.
+Each topology runs repeatedly on its own cluster, and several topologies run in parallel processes. If network
+namespaces are not permitted, TCP relays on this host are used; topologies that relays cannot simulate are skipped with
+a reason.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from ops.lab.drills.fault_trial import FaultScenario
 from ops.lab.drills.faults import PauseProcess
 from ops.terminal.exit_codes import INTEGRITY, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option, print_table
-from tests.links.series import Series, run_series, summed_up
+from tests.links.series import Series, run_series, summarize
 from tests.links.topologies import TOPOLOGIES
 from tests.prove.command import start
 
@@ -38,7 +38,7 @@ COLUMNS: Final = ("topology", "runs", "failures", "unavailable ms", "results", "
 
 
 JOBS: Final = 4
-"""A trial is mostly waiting: on two cores so many clusters have what they need."""
+"""A trial mostly waits, so two cores are enough for this many clusters."""
 
 STOPS_WITHIN_S: Final = 30.0
 
@@ -50,15 +50,15 @@ _fork = get_context("fork")
 @click.option("--repeat", type=click.IntRange(1), default=20, show_default=True, help="Trials of each.")
 @click.option("--jobs", type=click.IntRange(1), default=JOBS, show_default=True, help="Topologies at a time.")
 @click.option("--profile", type=click.Choice(list(PROFILES)), default="slow", show_default=True, help="Timings.")
-@click.option("--seed", type=click.IntRange(0), help="Draw the same again (default: a new seed, printed).")
+@click.option("--seed", type=click.IntRange(0), help="Seed of a run to repeat (default: a new seed, printed).")
 @click.option("--loopback", is_flag=True, help="Relays on this host, even where namespaces are permitted.")
 @output_option(TABLE, JSON)
 def links(
     names: tuple[str, ...], repeat: int, jobs: int, profile: str, seed: int | None, loopback: bool, output: str
 ) -> None:
-    """Cut, impair, pause, kill and mislead a cluster under load; nothing may be lost, double or stale.
+    """Inject network, process and clock faults into a cluster under load.
 
-    Exit code 4 if anything was, or a cluster did not do what it should.
+    Exit code 4 if a result was lost, duplicated or stale, or a cluster did not behave as expected.
 
     \b
     Examples:
@@ -68,88 +68,88 @@ def links(
     seed = secrets.randbits(32) if seed is None else seed
     click.echo(f"seed {seed}", err=True)
     interrupt_on_signals()
-    chosen = [TOPOLOGIES[name] for name in names or TOPOLOGIES]
-    began_s = time.monotonic()
+    topologies = [TOPOLOGIES[name] for name in names or TOPOLOGIES]
+    started_s = time.monotonic()
     by_name = {}
-    for one in _each_series(chosen, jobs, repeat, profile, seed, loopback=loopback):
-        by_name[one.topology.name] = one
-        _tell(one)
-    series = [by_name[topology.name] for topology in chosen]
-    outcome = summed_up(series, seed, time.monotonic() - began_s)
+    for series in _run_in_parallel(topologies, jobs, repeat, profile, seed, loopback=loopback):
+        by_name[series.topology.name] = series
+        _print_progress(series)
+    all_series = [by_name[topology.name] for topology in topologies]
+    outcome = summarize(all_series, seed, time.monotonic() - started_s)
     if output == TABLE:
-        print_table((_row(one) for one in series), COLUMNS)
-        told_above = {"by_topology", "skipped", "relayed"}
-        details = {key: value for key, value in outcome.details.items() if key not in told_above}
+        print_table((_row(series) for series in all_series), COLUMNS)
+        keys_in_table = {"by_topology", "skipped", "relayed"}
+        details = {key: value for key, value in outcome.details.items() if key not in keys_in_table}
         outcome = replace(outcome, details=details)
     show(outcome, output)
     if outcome.failures:
         sys.exit(INTEGRITY)
 
 
-def _each_series(
+def _run_in_parallel(
     topologies: Sequence[FaultScenario], jobs: int, repeat: int, profile: str, seed: int, *, loopback: bool
 ) -> Iterator[Series]:
-    """The series of every topology, as they end. Those that may take longest begin first."""
+    """Yield each topology's series as it finishes. The slowest topologies start first."""
     todo = sorted(topologies, key=_longest_ms)
-    under_way: dict[Connection, tuple[FaultScenario, BaseProcess]] = {}
+    running: dict[Connection, tuple[FaultScenario, BaseProcess]] = {}
     try:
-        while todo or under_way:
-            while todo and len(under_way) < jobs:
+        while todo or running:
+            while todo and len(running) < jobs:
                 topology = todo.pop()
-                mine, its = _fork.Pipe(duplex=False)
-                told = (its, os.getpid(), topology, repeat, profile, seed, loopback)
-                child: BaseProcess = _fork.Process(target=_run, args=told)
+                receiver, sender = _fork.Pipe(duplex=False)
+                arguments = (sender, os.getpid(), topology, repeat, profile, seed, loopback)
+                child: BaseProcess = _fork.Process(target=_run, args=arguments)
                 child.start()
-                its.close()
-                under_way[mine] = topology, child
-            for end in wait(list(under_way)):
-                assert isinstance(end, Connection)
-                yield _ended(end, *under_way.pop(end))
+                sender.close()
+                running[receiver] = topology, child
+            for connection in wait(list(running)):
+                assert isinstance(connection, Connection)
+                yield _receive_series(connection, *running.pop(connection))
     finally:
-        left = [child for _, child in under_way.values()]
+        children = [child for _, child in running.values()]
         with undisturbed():
-            for one in left:
-                one.terminate()
-            for one in left:
-                one.join(STOPS_WITHIN_S)
-                one.kill()
+            for child in children:
+                child.terminate()
+            for child in children:
+                child.join(STOPS_WITHIN_S)
+                child.kill()
 
 
 def _run(
-    tell: Connection, parent: int, topology: FaultScenario, repeat: int, profile: str, seed: int, loopback: bool
+    sender: Connection, parent: int, topology: FaultScenario, repeat: int, profile: str, seed: int, loopback: bool
 ) -> None:
-    """The child: a process of its own has namespaces and an interpreter of its own."""
+    """Run one series in a child process, which has its own namespaces and interpreter."""
     die_with_parent(parent)
     try:
-        tell.send(run_series(topology, repeat, profile, seed, loopback=loopback))
+        sender.send(run_series(topology, repeat, profile, seed, loopback=loopback))
     except KeyboardInterrupt:
-        sys.exit(REFUSED)  # the cluster is stopped; there is nothing to say
+        sys.exit(REFUSED)  # the cluster is already stopped, so there is nothing to report
 
 
-def _ended(end: Connection, topology: FaultScenario, child: BaseProcess) -> Series:
-    with end:
+def _receive_series(connection: Connection, topology: FaultScenario, child: BaseProcess) -> Series:
+    with connection:
         try:
-            series: Series = end.recv()
+            series: Series = connection.recv()
         except EOFError:
             child.join()
-            what = f"{topology.name}: its process ended with {child.exitcode} and without a result"
+            message = f"{topology.name}: its process ended with {child.exitcode} and without a result"
             series = Series(
-                topology, failures=[CheckFailure(what, f"python -m tests.links.links --topology {topology.name}")]
+                topology, failures=[CheckFailure(message, f"python -m tests.links.links --topology {topology.name}")]
             )
     child.join()
     return series
 
 
 def _longest_ms(topology: FaultScenario) -> int:
-    """The longest that its faults are meant to last."""
+    """Return the longest intended duration of the topology's faults."""
     return max((topology.hold_ms, *(fault.most_ms for fault in topology.faults if isinstance(fault, PauseProcess))))
 
 
-def _tell(series: Series) -> None:
+def _print_progress(series: Series) -> None:
     row = _row(series)
     click.echo(", ".join(f"{key} {row[key]}" for key in COLUMNS), err=True)
     if series.relayed:
-        click.echo(f"through relays on this host, for {series.relayed}", err=True)
+        click.echo(f"used relays on this host: {series.relayed}", err=True)
     for failure in series.failures:
         click.echo(f"FAILURE {failure.what}\n  replay: {failure.replay}", err=True)
 

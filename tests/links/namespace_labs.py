@@ -1,7 +1,7 @@
 """Labs of three hosts that are network namespaces, with the usual ports.
 
-    bridge     a bridge joins them; links are cut in nftables' bridge family
-    packets    a switch in user space joins them, which loses, delays and repeats packets
+bridge     a bridge joins them; links are cut in nftables' bridge family
+packets    a switch in user space joins them, which loses, delays and repeats packets
 """
 
 from __future__ import annotations
@@ -29,25 +29,31 @@ WITNESS_ADDRESS: Final = "10.77.0.4"
 
 
 class _Namespaces:
-    """What both labs of namespaces share: hosts of their own with the usual ports."""
+    """Base class of the labs in which each host is a network namespace and uses the default ports."""
 
     def __init__(self, directory: Path, profile: str, faculties: int) -> None:
         config = prepare(directory, faculties=faculties, pattern=BOTH, overrides={"timing.profile": profile})
         servers = []
         for server in config.servers:
-            data: dict[str, Any] = {key: _at(getattr(server, key), data_address(server.name)) for key in ENDPOINTS}
-            servers.append(replace(server, **data, http=_at(server.http, control_address(server.name))))
+            data: dict[str, Any] = {
+                key: _with_address(getattr(server, key), data_address(server.name)) for key in ENDPOINTS
+            }
+            servers.append(replace(server, **data, http=_with_address(server.http, control_address(server.name))))
         witness, control = config.witness, control_address("c")
         self.config = replace(
             config,
             security=NONE_EXPOSED if config.security == NONE else config.security,
             servers=tuple(servers),
             witness=replace(
-                witness, endpoint=_at(witness.endpoint, WITNESS_ADDRESS), http=_at(witness.http, control)
+                witness,
+                endpoint=_with_address(witness.endpoint, WITNESS_ADDRESS),
+                http=_with_address(witness.http, control),
             ),
             faculties=tuple(
                 replace(
-                    faculty, endpoint=_at(faculty.endpoint, data_address("c")), http=_at(faculty.http, control)
+                    faculty,
+                    endpoint=_with_address(faculty.endpoint, data_address("c")),
+                    http=_with_address(faculty.http, control),
                 )
                 for faculty in config.faculties
             ),
@@ -70,7 +76,7 @@ class BridgeLab(_Namespaces):
     """Namespaces on one bridge."""
 
     def cut(self, links: Collection[Link]) -> None:
-        """See DrillEnvironment. All of it at once: one transaction of nftables."""
+        """See DrillEnvironment. One nftables transaction cuts all links atomically."""
         rules = [f"ip saddr {_address(source)} ip daddr {_address(target)} drop" for source, target in links]
         lines = ["table bridge faults", "delete table bridge faults"]
         if rules:
@@ -91,16 +97,16 @@ class PacketLab(_Namespaces):
         raise UnsupportedHost("links are cut on a bridge")
 
     def impair(self, impairment: Impairment) -> None:
-        """From now on this happens to every packet of every link."""
+        """Apply the impairment to all later packets on every link."""
         assert self._switch.stdin is not None
         self._switch.stdin.write(json.dumps(asdict(impairment)) + "\n")
         self._switch.stdin.flush()
-        _answer(self._switch)
+        _wait_for_reply(self._switch)
 
 
 @contextmanager
 def bridge_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
-    """Hosts on a bridge; gone afterwards. Raises UnsupportedHost."""
+    """Create temporary hosts on a bridge. Raises UnsupportedHost."""
     _nft("list", "ruleset")
     with network.hosts(_wire_bridge):
         yield BridgeLab(directory, profile, faculties)
@@ -108,24 +114,28 @@ def bridge_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillE
 
 @contextmanager
 def packet_lab(directory: Path, profile: str, faculties: int) -> Iterator[DrillEnvironment]:
-    """Hosts on a switch in user space; gone afterwards. Raises UnsupportedHost."""
+    """Create temporary hosts on a user-space switch. Raises UnsupportedHost."""
     if not os.access("/dev/net/tun", os.R_OK | os.W_OK):
-        raise UnsupportedHost("/dev/net/tun is not there or not for us")
+        raise UnsupportedHost("/dev/net/tun is missing or not accessible")
     with ExitStack() as stack:
         switches: list[subprocess.Popen[str]] = []
 
         def wire() -> None:
             switch = subprocess.Popen(
-                [sys.executable, "-m", "tests.links.packets",
-                 *(f"{namespace(h)}={','.join(_own(h))}" for h in HOSTS)],
+                [
+                    sys.executable,
+                    "-m",
+                    "tests.links.packets",
+                    *(f"{namespace(h)}={','.join(_data_addresses(h))}" for h in HOSTS),
+                ],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 text=True,
             )
             switches.append(stack.enter_context(switch))
-            _answer(switch)
+            _wait_for_reply(switch)
             for host in HOSTS:
-                _address_data(host)
+                _assign_data_addresses(host)
 
         with network.hosts(wire):
             yield PacketLab(directory, profile, faculties, switches[0])
@@ -135,29 +145,28 @@ def _wire_bridge() -> None:
     network.ip("link add data type bridge", "link set data up", host=SWITCH)
     for host in HOSTS:
         network.join_bridge(host, "data")
-        _address_data(host)
+        _assign_data_addresses(host)
 
 
-def _own(host: str) -> list[str]:
-    """A host's addresses on its data interface."""
+def _data_addresses(host: str) -> list[str]:
     return [data_address(host), *([WITNESS_ADDRESS] if host == "c" else [])]
 
 
-def _address_data(host: str) -> None:
-    network.ip(*(f"addr add {address}/24 dev data" for address in _own(host)), "link set data up", host=host)
+def _assign_data_addresses(host: str) -> None:
+    network.ip(*(f"addr add {address}/24 dev data" for address in _data_addresses(host)), "link set data up", host=host)
 
 
-def _answer(switch: subprocess.Popen[str]) -> None:
+def _wait_for_reply(switch: subprocess.Popen[str]) -> None:
     assert switch.stdout is not None
     if not switch.stdout.readline():
         raise UnsupportedHost(f"the switch in user space ended with exit code {switch.wait()}")
 
 
-def _address(point: str) -> str:
-    return WITNESS_ADDRESS if point == "w" else data_address(point)
+def _address(host: str) -> str:
+    return WITNESS_ADDRESS if host == "w" else data_address(host)
 
 
-def _at(endpoint: str, address: str) -> str:
+def _with_address(endpoint: str, address: str) -> str:
     return endpoint.replace("127.0.0.1", address)
 
 

@@ -1,7 +1,7 @@
-"""`python -m tests.links.nats_cluster`: three NATS servers hold a cluster's log, and die while clients work.
+"""`python -m tests.links.nats_cluster`: kill the three NATS servers that store a cluster's log, under load.
 
-Each run does one of FAULTS, and brings back what it took once there are results again. In the end all logs must be
-equal and bear out every result that any client saw.
+Each run injects one of FAULTS, waits for new results and restarts the killed servers. At the end, all logs must be
+equal and consistent with every result that a client saw.
 """
 
 from __future__ import annotations
@@ -37,10 +37,10 @@ NAME = "links.nats_cluster"
 SERVERS = range(3)
 RESULT_WITHIN_S = 60.0
 FURTHER_RESULTS = 50
-AWAY_S = 5.0
+OUTAGE_S = 5.0
 REST_MS = 30
 CONFIGURATION = """
-server_name: n{own}
+server_name: n{index}
 listen: 127.0.0.1:{port}
 cluster {{ name: proof, listen: 127.0.0.1:{route}, routes: [{routes}] }}
 jetstream {{ store_dir: "{data}", sync_interval: always }}
@@ -48,42 +48,42 @@ jetstream {{ store_dir: "{data}", sync_interval: always }}
 
 
 class Nats:
-    """Three servers in a cluster."""
+    """A cluster of three NATS servers."""
 
-    def __init__(self, place: Path) -> None:
-        base = free_base_port()
-        routes = ", ".join(f"nats://127.0.0.1:{base + 10 + one}" for one in SERVERS)
-        self.place = place
-        self.engine = JetStreamConfig(tuple(f"nats://127.0.0.1:{base + one}" for one in SERVERS), "proof", 3)
+    def __init__(self, directory: Path) -> None:
+        base_port = free_base_port()
+        routes = ", ".join(f"nats://127.0.0.1:{base_port + 10 + index}" for index in SERVERS)
+        self.directory = directory
+        self.engine = JetStreamConfig(tuple(f"nats://127.0.0.1:{base_port + index}" for index in SERVERS), "proof", 3)
         self.running: dict[int, subprocess.Popen[bytes]] = {}
-        for one in SERVERS:
-            ports = {"port": base + one, "route": base + 10 + one}
-            (place / f"n{one}.conf").write_text(
-                CONFIGURATION.format(own=one, routes=routes, data=self.data(one), **ports)
+        for index in SERVERS:
+            ports = {"port": base_port + index, "route": base_port + 10 + index}
+            (directory / f"n{index}.conf").write_text(
+                CONFIGURATION.format(index=index, routes=routes, data=self.data(index), **ports)
             )
         self.start()
 
-    def data(self, one: int) -> Path:
-        return self.place / f"n{one}"
+    def data(self, index: int) -> Path:
+        return self.directory / f"n{index}"
 
     def start(self) -> None:
-        """Bring back those that are not there."""
-        for one in SERVERS:
-            if one not in self.running:
-                with (self.place / f"n{one}.log").open("ab") as log:
-                    command_line = [program_path(), "--config", str(self.place / f"n{one}.conf")]
-                    self.running[one] = subprocess.Popen(command_line, stdout=log, stderr=log)
+        """Start the servers that are not running."""
+        for index in SERVERS:
+            if index not in self.running:
+                with (self.directory / f"n{index}.log").open("ab") as log:
+                    command_line = [program_path(), "--config", str(self.directory / f"n{index}.conf")]
+                    self.running[index] = subprocess.Popen(command_line, stdout=log, stderr=log)
 
-    def kill(self, *which: int) -> None:
-        for one in which:
-            process = self.running.pop(one)
+    def kill(self, *indexes: int) -> None:
+        for index in indexes:
+            process = self.running.pop(index)
             process.kill()
             process.wait()
 
     def leader(self) -> int:
-        """The server that leads the stream."""
+        """Return the index of the stream's leader."""
 
-        async def asked() -> int:
+        async def query_leader() -> int:
             async def on_error(error: Exception) -> None: ...
 
             stream = LogStream(self.engine, "proof", on_error)
@@ -93,20 +93,20 @@ class Nats:
             assert info.cluster is not None and info.cluster.leader is not None
             return int(info.cluster.leader.removeprefix("n"))
 
-        return asyncio.run(asked())
+        return asyncio.run(query_leader())
 
     def close(self) -> None:
         self.kill(*self.running)
 
 
 class Proof:
-    """A cluster under load, whose log is in `nats`."""
+    """A cluster under load that stores its log in `nats`."""
 
     def __init__(self, nats: Nats, cluster: RunningCluster, load: SustainedLoad) -> None:
         self.nats, self.cluster, self.load = nats, cluster, load
 
-    def goes_on(self) -> bool:
-        """Whether further results come that were asked for from now on."""
+    def wait_for_results(self) -> bool:
+        """Return whether requests sent from now on receive results in time."""
         count = self.load.journal.statuses.total() + self.load.in_flight + FURTHER_RESULTS
         return until(lambda: self.load.journal.statuses.total() > count, RESULT_WITHIN_S, [self.load])
 
@@ -119,7 +119,7 @@ class Proof:
     def kill_majority(self) -> None:
         leader = self.nats.leader()
         self.nats.kill(leader, (leader + 1) % len(SERVERS))
-        time.sleep(AWAY_S)
+        time.sleep(OUTAGE_S)
         self.nats.start()
 
     def kill_all(self) -> None:
@@ -127,24 +127,24 @@ class Proof:
         self.nats.start()
 
     def kill_primary_too(self) -> None:
-        """As if one machine had both."""
+        """Kill the NATS leader and the primary together, as if they shared a machine."""
         primary = next(server for server in observe(self.cluster.config)["servers"] if server["active"])
         self.nats.kill(self.nats.leader())
         os.kill(primary["pid"], signal.SIGKILL)
-        self.goes_on()
+        self.wait_for_results()
         self.cluster.supervisor.revive(label(primary))
 
     def put_back(self) -> None:
-        """All NATS servers come back with an older copy of their data."""
+        """Restart all NATS servers with an older copy of their data."""
         self.nats.kill(*SERVERS)
-        for one in SERVERS:
-            shutil.copytree(self.nats.data(one), self.nats.place / f"old{one}")
+        for index in SERVERS:
+            shutil.copytree(self.nats.data(index), self.nats.directory / f"old{index}")
         self.nats.start()
-        self.goes_on()
+        self.wait_for_results()
         self.nats.kill(*SERVERS)
-        for one in SERVERS:
-            shutil.rmtree(self.nats.data(one))
-            (self.nats.place / f"old{one}").rename(self.nats.data(one))
+        for index in SERVERS:
+            shutil.rmtree(self.nats.data(index))
+            (self.nats.directory / f"old{index}").rename(self.nats.data(index))
         self.nats.start()
 
 
@@ -154,37 +154,37 @@ FAULTS: tuple[Callable[[Proof], None], ...] = (
 
 
 def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
-    """`count` faults, each in turn, on one cluster. It had a witness when its clients began."""
-    began_s = time.monotonic()
-    wrongs: list[str] = []
+    """Inject `count` faults into one cluster, which was migrated from a witness to NATS under load."""
+    started_s = time.monotonic()
+    problems: list[str] = []
     pauses: dict[str, int] = {}
     with scratch() as directory, ExitStack() as stack:
         nats = stack.enter_context(closing(Nats(directory)))
-        place = directory / "cluster"
-        pair = prepare(place, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides={})
-        with running_cluster(place, pair) as cluster:
-            load = SustainedLoad(pair, programs=2, clients=2, seed=seed, rest_ms=REST_MS)
+        cluster_directory = directory / "cluster"
+        witness_config = prepare(cluster_directory, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides={})
+        with running_cluster(cluster_directory, witness_config) as cluster:
+            load = SustainedLoad(witness_config, programs=2, clients=2, seed=seed, rest_ms=REST_MS)
             load.start()
             stack.callback(load.close)
-            Proof(nats, cluster, load).goes_on()
-        config = replace(pair, engine=nats.engine)
+            Proof(nats, cluster, load).wait_for_results()
+        config = replace(witness_config, engine=nats.engine)
         fill_stream(config, nats.engine)
-        with running_cluster(place, config) as cluster:
+        with running_cluster(cluster_directory, config) as cluster:
             proof = Proof(nats, cluster, load)
-            proof.goes_on()
+            proof.wait_for_results()
             for fault in (FAULTS[number % len(FAULTS)] for number in range(count)):
-                struck_us = read_clock().boot_us
+                injected_us = read_clock().boot_us
                 fault(proof)
-                if not proof.goes_on():
-                    wrongs.append(f"{fault.__name__}: no result within {RESULT_WITHIN_S:g} s")
-                pauses[f"{fault.__name__} ms"] = longest_gap_us(load.journal.spans, struck_us) // 1_000
+                if not proof.wait_for_results():
+                    problems.append(f"{fault.__name__}: no result within {RESULT_WITHIN_S:g} s")
+                pauses[f"{fault.__name__} ms"] = longest_gap_us(load.journal.spans, injected_us) // 1_000
                 nats.start()
                 await_ready(cluster)
             drain(config, [load])
-        wrongs += judge(config, [load], 0).broken()
-    failures = tuple(CheckFailure(wrong, replay(NAME, count, seed)) for wrong in wrongs)
+        problems += judge(config, [load], 0).broken()
+    failures = tuple(CheckFailure(problem, replay(NAME, count, seed)) for problem in problems)
     details = {"seed": seed, "results": load.journal.statuses.total(), **pauses}
-    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
+    return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - started_s, 1), details)
 
 
 if __name__ == "__main__":

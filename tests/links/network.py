@@ -1,8 +1,7 @@
-"""Hosts as network namespaces: made, wired, entered, removed.
+"""Create, connect, enter and remove network namespaces that act as hosts.
 
-Every host has two interfaces: `data`, whose links are what faults are done to, and `control`, on which
-the proof watches the hosts all the while. Names carry the id of the process that made them, so
-that what a killed process left behind is known and removed by the next.
+Each host has two interfaces: `data`, where faults are injected, and `control`, for monitoring. Namespace names contain
+their creator's pid, so that the next run can remove those of a killed process.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from tests.links.orphans import is_gone
 HOSTS: Final = ("a", "b", "c")
 SWITCH: Final = "switch"
 PREFIX: Final = "aulario"
-BY_NAME: Final = Path("/run/netns")
+NETNS_DIRECTORY: Final = Path("/run/netns")
 COMMAND_WITHIN_S: Final = 20.0
 
 _CLONE_NEWNET: Final = 0x4000_0000
@@ -31,67 +30,66 @@ _OWN_NAMESPACE: Final = "/proc/thread-self/ns/net"
 
 
 def namespace(host: str) -> str:
-    """The namespace of one of this process's hosts, or of its switch."""
+    """Return the namespace name of one of this process's hosts or of its switch."""
     return f"{PREFIX}-{os.getpid()}-{host}"
 
 
 def run(command: Sequence[str], text: str = "") -> str:
-    """What a command says when it is given `text`. Raises UnsupportedHost with its complaint if it fails."""
+    """Run a command with `text` as input and return its output. Raises UnsupportedHost if it fails."""
     if shutil.which(command[0]) is None:
         raise UnsupportedHost(f"{command[0]} is not installed: apt-get install iproute2 nftables")
-    done = subprocess.run(
-        command, input=text, capture_output=True, text=True, timeout=COMMAND_WITHIN_S, check=False
-    )
-    if done.returncode != 0:
-        complaint = (done.stderr.strip() or f"exit code {done.returncode}").splitlines()[0]
-        raise UnsupportedHost(f"`{' '.join(command)}` is refused here: {complaint}")
-    return done.stdout
+    process = subprocess.run(command, input=text, capture_output=True, text=True, timeout=COMMAND_WITHIN_S, check=False)
+    if process.returncode != 0:
+        error_line = (process.stderr.strip() or f"exit code {process.returncode}").splitlines()[0]
+        raise UnsupportedHost(f"`{' '.join(command)}` is refused here: {error_line}")
+    return process.stdout
 
 
 def ip(*lines: str, host: str = "") -> None:
-    """Lines of `ip`, all at once, inside a host or out here. Raises UnsupportedHost."""
-    where = ["-n", namespace(host)] if host else []
-    run(["ip", *where, "-batch", "-"], "".join(f"{line}\n" for line in lines))
+    """Run a batch of `ip` commands on `host`, or in the current namespace. Raises UnsupportedHost."""
+    namespace_options = ["-n", namespace(host)] if host else []
+    run(["ip", *namespace_options, "-batch", "-"], "".join(f"{line}\n" for line in lines))
 
 
 @contextmanager
 def inside(host: str) -> Iterator[None]:
-    """This thread, and every thread and process that it starts meanwhile, on that host.
+    """Move this thread, and the threads and processes that it starts, to `host` for the duration of the block.
 
-    Sockets stay where they were made; ZeroMQ makes its own in threads that begin with a context's first socket.
+    A socket stays in the namespace where it was created. ZeroMQ creates its sockets in I/O threads, which start with a
+    context's first socket.
     """
-    before = os.open(_OWN_NAMESPACE, os.O_RDONLY | os.O_CLOEXEC)
+    original_namespace = os.open(_OWN_NAMESPACE, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        enter(BY_NAME / namespace(host))
+        enter(NETNS_DIRECTORY / namespace(host))
         try:
             yield
         finally:
-            _set(before)
+            _setns(original_namespace)
     finally:
-        os.close(before)
+        os.close(original_namespace)
 
 
 def enter(path: Path) -> None:
-    """This thread into the namespace of that file. Raises OSError."""
-    there = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+    """Move this thread into the namespace at `path`. Raises OSError."""
+    descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        _set(there)
+        _setns(descriptor)
     finally:
-        os.close(there)
+        os.close(descriptor)
 
 
-def _set(descriptor: int) -> None:
+def _setns(descriptor: int) -> None:
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.setns(descriptor, _CLONE_NEWNET) != 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
+        error_number = ctypes.get_errno()
+        raise OSError(error_number, os.strerror(error_number))
 
 
 @contextmanager
 def hosts(wire: Callable[[], None]) -> Iterator[None]:
-    """The three hosts and the switch; `wire` joins their data interfaces. All are gone afterwards.
+    """Create three temporary hosts and a switch; `wire` connects their data interfaces.
 
-    This thread is on the switch meanwhile, from where `control_address` reaches every host. Raises UnsupportedHost.
+    During the block this thread is on the switch, where `control_address` reaches every host. Raises UnsupportedHost.
     """
     if os.geteuid() != 0:
         raise UnsupportedHost("network namespaces need root")
@@ -110,12 +108,11 @@ def hosts(wire: Callable[[], None]) -> Iterator[None]:
 
 
 def data_address(host: str) -> str:
-    """Where a host's data interface is."""
     return f"10.77.0.{HOSTS.index(host) + 1}"
 
 
 def control_address(host: str) -> str:
-    """Where a host is watched; no fault touches it."""
+    """Return the host's monitoring address, which faults do not affect."""
     return f"10.78.0.{HOSTS.index(host) + 1}"
 
 
@@ -127,7 +124,7 @@ def _wire_control() -> None:
 
 
 def join_bridge(host: str, bridge: str) -> None:
-    """A cable from a host's interface, called like the bridge, to that bridge of the switch."""
+    """Connect a host to a bridge on the switch with a veth pair. The host's interface is named after the bridge."""
     port = f"{bridge}-{host}"
     ip(f"link add {port} type veth peer name {bridge} netns {namespace(host)}", host=SWITCH)
     ip(f"link set {port} master {bridge} up", host=SWITCH)
@@ -135,14 +132,14 @@ def join_bridge(host: str, bridge: str) -> None:
 
 
 def _remove_orphans() -> None:
-    """What processes that no longer run have left."""
-    for path in BY_NAME.glob(f"{PREFIX}-*-*"):
+    """Remove the namespaces of processes that no longer run."""
+    for path in NETNS_DIRECTORY.glob(f"{PREFIX}-*-*"):
         pid = path.name.split("-")[1]
         if pid.isdigit() and is_gone(pid):
             _remove(path.name)
 
 
 def _remove(name: str) -> None:
-    if (BY_NAME / name).exists():
+    if (NETNS_DIRECTORY / name).exists():
         with suppress(UnsupportedHost):
             run(["ip", "netns", "del", name])

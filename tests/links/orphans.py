@@ -1,4 +1,4 @@
-"""Whether the process whose id a leftover's name carries is gone."""
+"""Detect that the process which created a temporary resource has exited."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def is_gone(pid: str) -> bool:
-    """True if no such process runs: also if it has ended and was not waited for."""
+    """Return True if the process does not exist or is a zombie."""
     try:
         return Path(f"/proc/{int(pid)}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0] == "Z"
     except (FileNotFoundError, ProcessLookupError):

@@ -1,4 +1,4 @@
-"""Many trials of one topology, on a cluster that lives through them, and all topologies summed up."""
+"""Run repeated trials of a topology on one cluster, and summarize the results of all topologies."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from tests.links.wall_clock import with_wall_clocks
 
 NAME: Final = "links"
 FACULTIES: Final = 2
-"""One speaks async, one lbb."""
+"""One faculty uses the async pattern, the other lbb."""
 
 CLIENTS: Final = ClientCounts(programs=2, clients=1, beside_servers=1, window=4, rest_ms=50)
 
 
 @dataclass(slots=True)
 class Series:
-    """The trials of one topology; `skipped` says why there are none, `relayed` why on this host alone."""
+    """The trials of one topology. `skipped` is the reason for having none; `relayed` is the reason for using relays."""
 
     topology: FaultScenario
     trials: list[Trial] = field(default_factory=list)
@@ -41,17 +41,17 @@ class Series:
 
 
 def run_series(topology: FaultScenario, repeat: int, profile: str, seed: int, *, loopback: bool) -> Series:
-    """So many trials, seeds from `seed` on. A cluster that a trial broke is kept, and the next gets a new one."""
+    """Run `repeat` trials with consecutive seeds. After a failure the cluster's files are kept and a new one starts."""
     series = Series(topology)
-    todo = iter(range(seed, seed + repeat))
+    seeds = iter(range(seed, seed + repeat))
     open_lab = _lab_for(topology, loopback=loopback)
     try:
-        while _run_on_one_cluster(series, open_lab, todo, profile):
+        while _run_on_one_cluster(series, open_lab, seeds, profile):
             pass
-    except UnsupportedHost as why:
+    except UnsupportedHost as error:
         if open_lab is bridge_lab:
-            return replace(run_series(topology, repeat, profile, seed, loopback=True), relayed=str(why))
-        series.skipped = str(why)
+            return replace(run_series(topology, repeat, profile, seed, loopback=True), relayed=str(error))
+        series.skipped = str(error)
     return series
 
 
@@ -62,7 +62,7 @@ def _lab_for(topology: FaultScenario, *, loopback: bool) -> OpenLab:
 
 
 def _run_on_one_cluster(series: Series, open_lab: OpenLab, seeds: Iterator[int], profile: str) -> bool:
-    """Trials until one fails (then true: there may be more to do) or there are no more."""
+    """Run trials until one fails (returns True) or the seeds are exhausted."""
     with scratch_directory("links") as scratch:
         scratch.is_kept = _trials(series, open_lab, seeds, profile, scratch.path)
     return scratch.is_kept
@@ -76,25 +76,25 @@ def _trials(series: Series, open_lab: OpenLab, seeds: Iterator[int], profile: st
             try:
                 if cluster is None:
                     lab = stack.enter_context(open_lab(directory, profile, FACULTIES))
-                    around: Surround = lab.surroundings
+                    surroundings: Surround = lab.surroundings
                     if any(isinstance(fault, ClockJump) for fault in topology.faults):
-                        around = with_wall_clocks(directory, around)
-                    cluster = stack.enter_context(running_cluster(directory, lab.config, around))
+                        surroundings = with_wall_clocks(directory, surroundings)
+                    cluster = stack.enter_context(running_cluster(directory, lab.config, surroundings))
                 trial = run_trial(lab, cluster, topology, CLIENTS, seed)
                 series.trials.append(trial)
-                sentences: Sequence[str] = trial.failures
-            except CommandExit as stopped:
-                sentences = [str(stopped)]
-            if sentences:
+                problems: Sequence[str] = trial.failures
+            except CommandExit as error:
+                problems = [str(error)]
+            if problems:
                 replay = f"python -m tests.links.links --topology {topology.name} --repeat 1 --seed {seed}"
-                what = f"{topology.name}: {'; '.join(sentences)}"
-                series.failures.append(CheckFailure(what, f"{replay} (kept: {directory})"))
+                message = f"{topology.name}: {'; '.join(problems)}"
+                series.failures.append(CheckFailure(message, f"{replay} (kept: {directory})"))
                 return True
     return False
 
 
-def _summed_up(series: Series) -> dict[str, Any]:
-    """`unavailable_max_ms`: the longest that clients of host c were without a result."""
+def _summarize_series(series: Series) -> dict[str, Any]:
+    """Summarize one series. `unavailable_max_ms` is the longest time that host c's clients had no result."""
     return {
         "expected": series.topology.expected.value,
         "runs": len(series.trials),
@@ -104,24 +104,26 @@ def _summed_up(series: Series) -> dict[str, Any]:
     }
 
 
-def summed_up(every: Sequence[Series], seed: int, seconds: float) -> RunSeriesSummary:
-    """All series as one outcome."""
-    trials = [trial for one in every for trial in one.trials]
-    failures = [failure for one in every for failure in one.failures]
+def summarize(all_series: Sequence[Series], seed: int, seconds: float) -> RunSeriesSummary:
+    """Combine all series into one summary."""
+    trials = [trial for series in all_series for trial in series.trials]
+    failures = [failure for series in all_series for failure in series.failures]
     statuses: Counter[str] = Counter()
     for trial in trials:
         statuses.update(trial.verdict.statuses)
     details: dict[str, Any] = {
         "seed": seed,
-        "topologies": sum(bool(one.trials) for one in every),
+        "topologies": sum(bool(series.trials) for series in all_series),
         "results": statuses.total(),
         "lost": sum(trial.verdict.lost for trial in trials),
         "duplicates": sum(trial.verdict.duplicates for trial in trials),
         "unknown": sum(trial.verdict.unknown for trial in trials),
         "stale_results": sum(trial.verdict.stale_results for trial in trials),
         "violations": sum(len(trial.verdict.violations) for trial in trials),
-        "by_topology": {one.topology.name: _summed_up(one) for one in every if one.trials},
-        "skipped": {one.topology.name: one.skipped for one in every if one.skipped},
-        "relayed": {one.topology.name: one.relayed for one in every if one.relayed and not one.skipped},
-    }  # fmt: skip
+        "by_topology": {series.topology.name: _summarize_series(series) for series in all_series if series.trials},
+        "skipped": {series.topology.name: series.skipped for series in all_series if series.skipped},
+        "relayed": {
+            series.topology.name: series.relayed for series in all_series if series.relayed and not series.skipped
+        },
+    }
     return RunSeriesSummary(NAME, len(trials), tuple(failures), round(seconds, 1), details)

@@ -1,7 +1,6 @@
-"""`python -m tests.links.soak`: sustained load on a scratch cluster to which nothing is done, and what
-changed all the same.
+"""`python -m tests.links.soak`: put a scratch cluster under sustained load, without faults.
 
-No epoch should begin. In the end the logs must bear out every result.
+No new epoch should begin. At the end, the logs must be consistent with every result.
 """
 
 from __future__ import annotations
@@ -41,23 +40,23 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     Example:
       python -m tests.links.soak --seconds 300 -o json
     """
-    load = ClientCounts(PROGRAMS, clients, beside_servers=0, window=WINDOW)
+    client_counts = ClientCounts(PROGRAMS, clients, beside_servers=0, window=WINDOW)
     with (
         scratch_directory("soak") as scratch,
         plain_lab(scratch.path, profile, FACULTIES) as lab,
         running_cluster(scratch.path, lab.config) as cluster,
     ):
-        began_s, began_seq = time.monotonic(), head_seq(lab.config)
-        with under_load(lab, load, secrets.randbits(32)) as loads:
-            _watch(cluster, loads, began_s + seconds)
-            took_s = time.monotonic() - began_s
+        started_s, start_seq = time.monotonic(), head_seq(lab.config)
+        with under_load(lab, client_counts, secrets.randbits(32)) as loads:
+            _watch(cluster, loads, started_s + seconds)
+            elapsed_s = time.monotonic() - started_s
             results = loads[0].journal.statuses.total()
             drain(lab.config, loads)
-        verdict = judge(lab.config, loads, began_seq)
+        verdict = judge(lab.config, loads, start_seq)
         scratch.is_kept = bool(verdict.broken())
     summary: dict[str, Any] = {
-        "seconds": round(took_s, 1),
-        "results_per_second": round(results / took_s),
+        "seconds": round(elapsed_s, 1),
+        "results_per_second": round(results / elapsed_s),
         **{status.lower(): count for status, count in sorted(verdict.statuses.items())},
         "lost": verdict.lost,
         "duplicates": verdict.duplicates,
@@ -73,29 +72,29 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     else:
         for key, value in summary.items():
             click.echo(f"{key:<22} {value}")
-    if broken := verdict.broken():
-        raise CommandExit(f"{'; '.join(broken)}; the cluster is kept in {scratch.path}", INTEGRITY)
+    if problems := verdict.broken():
+        raise CommandExit(f"{'; '.join(problems)}; the cluster is kept in {scratch.path}", INTEGRITY)
 
 
 def _watch(cluster: RunningCluster, loads: list[SustainedLoad], until_s: float) -> None:
-    """Until then; raises what ended a load or a process before."""
+    """Wait until `until_s`, and raise the error of any load or process that stops earlier."""
     while time.monotonic() < until_s:
         for load in loads:
             if load.failure is not None:
                 raise load.failure
-        ended = cluster.supervisor.turn()
-        if ended:
-            raise cluster.supervisor.failure(ended[0])
+        exited = cluster.supervisor.turn()
+        if exited:
+            raise cluster.supervisor.failure(exited[0])
         time.sleep(TURN_S)
 
 
 def main() -> None:
-    """Run the command and exit; an error raised on purpose becomes one sentence on stderr."""
+    """Run the command, printing an expected error as one line on stderr."""
     try:
         soak()
-    except CommandExit as stopped:
-        click.echo(f"Error: {stopped}", err=True)
-        sys.exit(stopped.exit_code)
+    except CommandExit as error:
+        click.echo(f"Error: {error}", err=True)
+        sys.exit(error.exit_code)
 
 
 if __name__ == "__main__":

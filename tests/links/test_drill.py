@@ -1,4 +1,4 @@
-"""`aulario drill` on a real cluster: the one object it prints, and nothing lost."""
+"""`aulario drill` on a real cluster prints one JSON report and loses nothing."""
 
 from __future__ import annotations
 
@@ -18,75 +18,75 @@ from ops.lab.drills.faults import FaultTarget
 from ops.lab.scratch_directory import scratch_directory
 from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
 
-PROMISES = ("lost", "duplicates", "unknown", "stale_results", "contradictions", "violations")
+ERROR_COUNTERS = ("lost", "duplicates", "unknown", "stale_results", "contradictions", "violations")
 
 
-def test_a_partition_is_measured_and_nothing_is_lost() -> None:
-    done = aulario("drill", "partition", "--seed", 7, "-o", "json")
-    assert done.returncode == 0, done.stderr
-    told = json.loads(done.stdout)
-    assert {name: told[name] for name in PROMISES} == dict.fromkeys(PROMISES, 0)
-    assert told["requests"] == told["results"] > 0
-    assert told["logs_equal"] and told["failures"] == []
-    assert told["detect_ms"] > 0 and told["first_reply_ms"] > 0
-    assert told["promote_ms"] is not None
-    assert not told["one_round_trip"]
-
-
-@pytest.mark.prove
-def test_nothing_is_lost_in_a_failover_with_one_round_trip() -> None:
-    done = aulario("drill", "kill-primary", "--one-round-trip", "--seed", 7, "-o", "json")
-    assert done.returncode == 0, done.stderr
-    told = json.loads(done.stdout)
-    assert {name: told[name] for name in PROMISES} == dict.fromkeys(PROMISES, 0)
-    assert told["requests"] == told["results"] > 0 and told["one_round_trip"]
+def test_partition_drill_reports_timings_and_loses_nothing() -> None:
+    process = aulario("drill", "partition", "--seed", 7, "-o", "json")
+    assert process.returncode == 0, process.stderr
+    report = json.loads(process.stdout)
+    assert {name: report[name] for name in ERROR_COUNTERS} == dict.fromkeys(ERROR_COUNTERS, 0)
+    assert report["requests"] == report["results"] > 0
+    assert report["logs_equal"] and report["failures"] == []
+    assert report["detect_ms"] > 0 and report["first_reply_ms"] > 0
+    assert report["promote_ms"] is not None
+    assert not report["one_round_trip"]
 
 
 @pytest.mark.prove
-def test_servers_are_restarted_in_turn_and_nothing_is_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Programs whose faculty is restarted wait for 13 s: that is left to the drill."""
+def test_failover_drill_with_one_round_trip_loses_nothing() -> None:
+    process = aulario("drill", "kill-primary", "--one-round-trip", "--seed", 7, "-o", "json")
+    assert process.returncode == 0, process.stderr
+    report = json.loads(process.stdout)
+    assert {name: report[name] for name in ERROR_COUNTERS} == dict.fromkeys(ERROR_COUNTERS, 0)
+    assert report["requests"] == report["results"] > 0 and report["one_round_trip"]
+
+
+@pytest.mark.prove
+def test_rolling_restart_drill_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Faculties are not restarted here, because their programs would wait 13 s."""
     monkeypatch.setattr(rolling_restart, "ORDER", (FaultTarget.BACKUP, FaultTarget.WITNESS, FaultTarget.PRIMARY))
-    told, kept = rolling_restart.rolling_restart(1, 7)
-    assert told["failures"] == [] and kept is None
-    assert {name: told[name] for name in PROMISES} == dict.fromkeys(PROMISES, 0)
-    assert told["requests"] == told["results"] > 0 and told["restarts"] == 3
-    assert set(told["pauses"]) == {"backup", "witness", "primary"}
+    report, kept_directory = rolling_restart.rolling_restart(1, 7)
+    assert report["failures"] == [] and kept_directory is None
+    assert {name: report[name] for name in ERROR_COUNTERS} == dict.fromkeys(ERROR_COUNTERS, 0)
+    assert report["requests"] == report["results"] > 0 and report["restarts"] == 3
+    assert set(report["pauses"]) == {"backup", "witness", "primary"}
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_a_drill_that_is_told_to_end_leaves_nothing(tmp_path: Path, number: signal.Signals) -> None:
+@pytest.mark.parametrize("signal_number", [signal.SIGINT, signal.SIGTERM])
+def test_interrupted_drill_exits_with_130_and_removes_its_files(tmp_path: Path, signal_number: signal.Signals) -> None:
     temporary, stderr = tmp_path / "temporary", tmp_path / "stderr"
     temporary.mkdir()
     process = spawn("drill", "kill-primary", "--cycles", 100, settings={"TMPDIR": str(temporary)}, stderr=stderr)
     with process:
         wait_for(lambda: list(temporary.glob("aulario-drill-*/run/processes.json")), "a cluster that is being started")
-        process.send_signal(number)
+        process.send_signal(signal_number)
         assert process.wait(WITHIN_S) == 130, stderr.read_text()
     assert list(temporary.iterdir()) == []
 
 
-def test_a_freeze_too_short_to_be_taken_for_a_death_is_a_usage_error() -> None:
-    done = aulario("drill", "freeze", "--for", 100)
-    assert done.returncode == 2 and "--for" in done.stderr
+def test_freeze_too_short_to_trigger_a_failover_is_a_usage_error() -> None:
+    process = aulario("drill", "freeze", "--for", 100)
+    assert process.returncode == 2 and "--for" in process.stderr
 
 
 @pytest.mark.prove
-def test_no_fault_is_injected_after_the_backup_has_dropped_out_under_load() -> None:
+def test_drill_waits_for_a_dropped_backup_to_rejoin_before_injecting_a_fault() -> None:
     with (
         scratch_directory("drill") as scratch,
         plain_lab(scratch.path, "default", 1) as lab,
         running_cluster(scratch.path, lab.config, lab.surroundings) as cluster,
     ):
-        before = set_scene(lab, cluster, random.Random(1))
-        to_restart = [before.process(FaultTarget.BACKUP)]
+        initial_scene = set_scene(lab, cluster, random.Random(1))
+        to_restart = [initial_scene.process(FaultTarget.BACKUP)]
 
         class RestartDuringDelay(random.Random):
             def uniform(self, a: float, b: float) -> float:
                 if to_restart:
                     cluster.supervisor.renew(to_restart.pop())
-                    wait_for(lambda: epoch_of(lab.config) > before.epoch, "the backup has dropped out")
+                    wait_for(lambda: epoch_of(lab.config) > initial_scene.epoch, "the backup has dropped out")
                 return 0
 
         with under_load(lab, ClientCounts(1, 1, 0, 1, rest_ms=50), seed=1) as loads:
             scene = set_scene_at_full_load(lab, cluster, RestartDuringDelay(), loads, (0, 0))
-            assert scene.epoch >= before.epoch + 2, "the backup must have left and joined again"
+            assert scene.epoch >= initial_scene.epoch + 2, "the backup must have left and joined again"

@@ -1,4 +1,4 @@
-"""Clusters that are put on this host at the same time get ports of their own."""
+"""Clusters that start concurrently on this host get different ports."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from ops.lab.drills.environments import on_this_host
 from ops.lab.scratch_directory import free_base_port
 
 
-def test_a_base_that_another_cluster_has_just_been_given_is_not_given_again(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    first, second = free_base_port(), free_base_port()
-    while second == first:
-        second = free_base_port()
-    looked_at = iter([first, first, second])  # both looked before either had started anything
-    monkeypatch.setattr(environments, "free_base_port", lambda: next(looked_at))
-    with on_this_host(tmp_path / "1", "slow", 1) as one, on_this_host(tmp_path / "2", "slow", 1) as other:
-        assert one.servers[0].requests == f"tcp://127.0.0.1:{first}"
-        assert other.servers[0].requests == f"tcp://127.0.0.1:{second}"
+def test_concurrent_clusters_do_not_share_a_base_port(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    first_port, second_port = free_base_port(), free_base_port()
+    while second_port == first_port:
+        second_port = free_base_port()
+    probed_ports = iter([first_port, first_port, second_port])  # both clusters probe before either binds
+    monkeypatch.setattr(environments, "free_base_port", lambda: next(probed_ports))
+    with (
+        on_this_host(tmp_path / "1", "slow", 1) as first_config,
+        on_this_host(tmp_path / "2", "slow", 1) as second_config,
+    ):
+        assert first_config.servers[0].requests == f"tcp://127.0.0.1:{first_port}"
+        assert second_config.servers[0].requests == f"tcp://127.0.0.1:{second_port}"

@@ -1,4 +1,4 @@
-"""Clients rest between their transactions unless they are told to rush."""
+"""Load clients pause between transactions, except during a burst (`rush`)."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ NOW = ClockReading(1_000_000, 0)
 REST_US = 50_000
 
 
-def test_a_rush_lasts_for_so_many_transactions() -> None:
+def test_rush_skips_the_pause_for_the_given_number_of_transactions() -> None:
     journal = ResultJournal()
-    pace = RequestPacer(journal, REST_US)
-    assert pace.next_us(NOW) == NOW.boot_us + REST_US
+    pacer = RequestPacer(journal, REST_US)
+    assert pacer.next_us(NOW) == NOW.boot_us + REST_US
     journal.begun += 7
-    pace.rush(2)
+    pacer.rush(2)
     journal.begun += 1
-    assert pace.next_us(NOW) == NOW.boot_us
+    assert pacer.next_us(NOW) == NOW.boot_us
     journal.begun += 1
-    assert pace.next_us(NOW) == NOW.boot_us + REST_US
+    assert pacer.next_us(NOW) == NOW.boot_us + REST_US
 
 
-def test_a_rush_can_be_called_off() -> None:
-    pace = RequestPacer(ResultJournal(), REST_US)
-    pace.rush(1_000)
-    assert pace.next_us(NOW) == NOW.boot_us
-    pace.rush(0)
-    assert pace.next_us(NOW) == NOW.boot_us + REST_US
+def test_rush_of_zero_cancels_the_current_rush() -> None:
+    pacer = RequestPacer(ResultJournal(), REST_US)
+    pacer.rush(1_000)
+    assert pacer.next_us(NOW) == NOW.boot_us
+    pacer.rush(0)
+    assert pacer.next_us(NOW) == NOW.boot_us + REST_US

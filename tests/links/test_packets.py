@@ -1,4 +1,4 @@
-"""The switch in user space: packets go where they are for, are lost, doubled and delayed as told."""
+"""The user-space switch forwards packets by address, and drops, duplicates and delays them as configured."""
 
 from __future__ import annotations
 
@@ -17,66 +17,66 @@ def packet(number: int, address: bytes = ADDRESS) -> bytes:
 
 
 class Wire:
-    """A switch with one interface, whose end can be read."""
+    """A switch with one interface, which is a pipe that the test can read."""
 
     def __init__(self) -> None:
-        self._end, interface = os.pipe2(os.O_NONBLOCK | os.O_DIRECT)
+        self._read_end, interface = os.pipe2(os.O_NONBLOCK | os.O_DIRECT)
         self._interface = interface
         self.switch = PacketSwitch({ADDRESS: interface}, seed=7)
 
-    def arrived(self) -> list[int]:
-        """The numbers of the packets that came through."""
+    def delivered(self) -> list[int]:
+        """Return the numbers of the delivered packets."""
         numbers = []
         try:
             while True:
-                numbers.append(int.from_bytes(os.read(self._end, 100)[20:]))
+                numbers.append(int.from_bytes(os.read(self._read_end, 100)[20:]))
         except BlockingIOError:
             return numbers
 
     def close(self) -> None:
-        os.close(self._end)
+        os.close(self._read_end)
         os.close(self._interface)
 
 
 @pytest.fixture
 def wire() -> Iterator[Wire]:
-    made = Wire()
-    yield made
-    made.close()
+    wire = Wire()
+    yield wire
+    wire.close()
 
 
 def test_without_impairment_packets_pass_in_order(wire: Wire) -> None:
     for number in range(5):
-        wire.switch.take(packet(number), now_s=1.0)
-    assert wire.switch.pass_on(1.0) is None
-    assert wire.arrived() == [0, 1, 2, 3, 4]
+        wire.switch.receive(packet(number), now_s=1.0)
+    assert wire.switch.forward(1.0) is None
+    assert wire.delivered() == [0, 1, 2, 3, 4]
 
 
-def test_what_is_for_nobody_here_goes_nowhere(wire: Wire) -> None:
-    wire.switch.take(packet(1, bytes([224, 0, 0, 1])), now_s=1.0)
-    assert wire.switch.pass_on(1.0) is None
-    assert wire.arrived() == []
+def test_packet_for_an_unknown_address_is_dropped(wire: Wire) -> None:
+    wire.switch.receive(packet(1, bytes([224, 0, 0, 1])), now_s=1.0)
+    assert wire.switch.forward(1.0) is None
+    assert wire.delivered() == []
 
 
 def test_a_delayed_packet_waits_until_it_is_due(wire: Wire) -> None:
     wire.switch.impairment = Impairment(delay_ms=200)
-    wire.switch.take(packet(1), now_s=1.0)
-    assert wire.switch.pass_on(1.125) == pytest.approx(0.075)
-    assert wire.arrived() == []
-    assert wire.switch.pass_on(1.25) is None
-    assert wire.arrived() == [1]
+    wire.switch.receive(packet(1), now_s=1.0)
+    assert wire.switch.forward(1.125) == pytest.approx(0.075)
+    assert wire.delivered() == []
+    assert wire.switch.forward(1.25) is None
+    assert wire.delivered() == [1]
 
 
-def test_about_the_share_that_was_asked_for_is_lost_or_doubled(wire: Wire) -> None:
+def test_loss_and_duplication_rates_match_the_impairment(wire: Wire) -> None:
     wire.switch.impairment = Impairment(loss=0.1, duplicates=0.2)
     for number in range(1_000):
-        wire.switch.take(packet(number), now_s=1.0)
+        wire.switch.receive(packet(number), now_s=1.0)
     lost, doubled = wire.switch.counts["lost"], wire.switch.counts["doubled"]
     assert 60 < lost < 150 and 140 < doubled < 230
 
 
-def test_the_packets_on_their_way_have_an_end(wire: Wire) -> None:
+def test_packets_beyond_the_queue_limit_are_dropped(wire: Wire) -> None:
     wire.switch.impairment = Impairment(delay_ms=1_000)
     for number in range(WAITING_MAX + 3):
-        wire.switch.take(packet(number), now_s=1.0)
+        wire.switch.receive(packet(number), now_s=1.0)
     assert wire.switch.counts["lost"] == 3

@@ -1,4 +1,4 @@
-"""A relay holds one direction and lets the other pass; what was held arrives later, in order."""
+"""A TCP relay can hold back one direction, and delivers the held data later in order."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from tests.waiting import WITHIN_S
 
 
-class Line(NamedTuple):
+class RelayedConnection(NamedTuple):
     relay: TcpRelay
     client: socket.socket
     server: socket.socket
 
 
 @pytest.fixture
-def line() -> Iterator[Line]:
-    """A connection through a relay, from both ends."""
+def connection() -> Iterator[RelayedConnection]:
+    """Both ends of a connection through a relay."""
     with ExitStack() as stack:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         listener.settimeout(WITHIN_S)
@@ -30,32 +30,34 @@ def line() -> Iterator[Line]:
         client = stack.enter_context(socket.create_connection(("127.0.0.1", relay.port), WITHIN_S))
         server = stack.enter_context(listener.accept()[0])
         server.settimeout(WITHIN_S)
-        yield Line(relay, client, server)
+        yield RelayedConnection(relay, client, server)
 
 
-@pytest.mark.parametrize("way", list(Direction))
-def test_one_direction_is_held_and_the_other_passes(line: Line, way: Direction) -> None:
-    held, passing = (line.client, line.server) if way is Direction.UP else (line.server, line.client)
-    line.relay.hold(way)
-    held.sendall(b"later")
-    passing.sendall(b"now")
-    assert held.recv(100) == b"now"
-    passing.setblocking(False)
+@pytest.mark.parametrize("direction", list(Direction))
+def test_holding_one_direction_does_not_block_the_other(connection: RelayedConnection, direction: Direction) -> None:
+    held_end, passing_end = (
+        (connection.client, connection.server) if direction is Direction.UP else (connection.server, connection.client)
+    )
+    connection.relay.hold(direction)
+    held_end.sendall(b"later")
+    passing_end.sendall(b"now")
+    assert held_end.recv(100) == b"now"
+    passing_end.setblocking(False)
     with pytest.raises(BlockingIOError):
-        passing.recv(100)
-    passing.settimeout(WITHIN_S)
-    line.relay.hold()
-    assert passing.recv(100) == b"later"
+        passing_end.recv(100)
+    passing_end.settimeout(WITHIN_S)
+    connection.relay.hold()
+    assert passing_end.recv(100) == b"later"
 
 
-def test_a_cut_breaks_the_connection(line: Line) -> None:
-    line.relay.cut()
-    assert line.client.recv(100) == b""
-    assert line.server.recv(100) == b""
+def test_a_cut_breaks_the_connection(connection: RelayedConnection) -> None:
+    connection.relay.cut()
+    assert connection.client.recv(100) == b""
+    assert connection.server.recv(100) == b""
 
 
-def test_closing_ends_what_is_held(line: Line) -> None:
-    line.relay.hold(*Direction)
-    line.client.sendall(b"never mind")
-    line.relay.close()
-    assert line.client.recv(100) == b""
+def test_closing_the_relay_closes_a_held_connection(connection: RelayedConnection) -> None:
+    connection.relay.hold(*Direction)
+    connection.client.sendall(b"never mind")
+    connection.relay.close()
+    assert connection.client.recv(100) == b""

@@ -1,5 +1,4 @@
-"""A few of the links' topologies on a real cluster; all of them, again and again, are
-`python -m tests.links.links`."""
+"""Runs a few fault topologies on a real cluster. `python -m tests.links.links` runs all of them repeatedly."""
 
 from __future__ import annotations
 
@@ -17,14 +16,14 @@ SEED = 20_251
 
 
 @pytest.fixture(autouse=True)
-def _kept_clusters_go(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
-    """What a failed trial keeps is removed with the test's own files."""
+def _use_pytest_temp_directory(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Let pytest remove the cluster directories that failed trials keep."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path_factory.mktemp("l")))
 
 
 @pytest.mark.prove
 @pytest.mark.parametrize("name", ["primary-with-clients", "backup-to-primary", "loss-duplicates-jitter"])
-def test_what_clients_were_told_stands_whatever_the_links_do(name: str) -> None:
+def test_client_results_stay_valid_under_link_faults(name: str) -> None:
     series = run_series(TOPOLOGIES[name], 1, "slow", SEED, loopback=False)
     if series.skipped:
         pytest.skip(series.skipped)
@@ -34,15 +33,15 @@ def test_what_clients_were_told_stands_whatever_the_links_do(name: str) -> None:
 
 
 @pytest.mark.prove
-def test_a_fault_that_is_not_what_it_says_is_found() -> None:
-    """A control: the primary is cut off, and whoever expects nothing of it is told otherwise."""
-    wrong = replace(TOPOLOGIES["primary-cut-off"], expected=ExpectedBehavior.UNDISTURBED)
-    series = run_series(wrong, 1, "slow", SEED, loopback=True)
+def test_trial_fails_if_the_cluster_does_not_behave_as_expected() -> None:
+    """Control: cutting off the primary causes a failover, so expecting no disturbance must fail."""
+    mislabeled_topology = replace(TOPOLOGIES["primary-cut-off"], expected=ExpectedBehavior.UNDISTURBED)
+    series = run_series(mislabeled_topology, 1, "slow", SEED, loopback=True)
     assert any("epochs began" in failure.what for failure in series.failures)
 
 
-def test_every_link_is_cut_each_way() -> None:
-    cut = {
+def test_topologies_cut_every_link_in_both_directions() -> None:
+    cut_links = {
         (str(source), str(target))
         for topology in TOPOLOGIES.values()
         for fault in topology.faults
@@ -50,4 +49,4 @@ def test_every_link_is_cut_each_way() -> None:
         for source, target in fault.links
     }
     roles = (FaultTarget.PRIMARY, FaultTarget.BACKUP, FaultTarget.WITNESS)
-    assert {(str(one), str(other)) for one in roles for other in roles if one != other} <= cut
+    assert {(str(source), str(target)) for source in roles for target in roles if source != target} <= cut_links

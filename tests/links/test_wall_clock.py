@@ -1,4 +1,4 @@
-"""A process's wall clock jumps when told to; its boot clock does not."""
+"""A process's wall clock can be shifted without affecting its boot clock."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ for _ in range(2):
 def test_only_the_wall_clock_jumps(tmp_path: Path, ahead_s: int) -> None:
     try:
         surroundings = with_wall_clocks(tmp_path, plainly)
-    except UnsupportedHost as why:
-        pytest.skip(str(why))
+    except UnsupportedHost as error:
+        pytest.skip(str(error))
     environ = {**os.environ, **surroundings("one").environ}
     with subprocess.Popen(
         [sys.executable, "-c", PROGRAM], env=environ, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

@@ -1,4 +1,4 @@
-"""Every way in which links, processes and clocks fail, and what the cluster must do (docs/replication.md, faults)."""
+"""The link, process and clock faults to test, each with the cluster's expected behavior (docs/replication.md)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FACULTY, EVERYONE = FaultTarget.FACULTY, FaultTarget.EVERYONE
 HOUR_S: Final = 3_600
 FLAP_MS: Final = 350
 LONG_MS: Final = 40_000
-"""By then the kernel tries to connect only twice a minute."""
+"""Long enough for the kernel's TCP retries to back off to twice a minute."""
 
 
 def _topologies() -> Iterator[FaultScenario]:
@@ -30,25 +30,25 @@ def _topologies() -> Iterator[FaultScenario]:
 
 def _links_between_two() -> Iterator[FaultScenario]:
     yield FaultScenario("primary-backup", (CutLinks(both(PRIMARY, BACKUP)),), ExpectedBehavior.ALONE, BACKUP)
-    for one, other in permutations((PRIMARY, BACKUP)):
-        yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.ALONE, BACKUP)
+    for source, target in permutations((PRIMARY, BACKUP)):
+        yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.ALONE, BACKUP)
     for server in (PRIMARY, BACKUP):
         yield FaultScenario(f"{server}-witness", (CutLinks(both(server, WITNESS)),), ExpectedBehavior.UNDISTURBED)
-        for one, other in permutations((server, WITNESS)):
-            yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.UNDISTURBED)
+        for source, target in permutations((server, WITNESS)):
+            yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.UNDISTURBED)
     yield FaultScenario("primary-clients", (CutLinks(both(PRIMARY, CLIENTS)),), ExpectedBehavior.WAITS)
-    for one, other in permutations((PRIMARY, CLIENTS)):
-        yield FaultScenario(f"{one}-to-{other}", (CutLinks(((one, other),)),), ExpectedBehavior.WAITS)
+    for source, target in permutations((PRIMARY, CLIENTS)):
+        yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.WAITS)
     yield FaultScenario("backup-clients", (CutLinks(both(BACKUP, CLIENTS)),), ExpectedBehavior.UNDISTURBED)
 
 
 def _hosts_cut_off() -> Iterator[FaultScenario]:
-    outcome = {
+    expected_by_role = {
         PRIMARY: ExpectedBehavior.TAKEOVER,
         BACKUP: ExpectedBehavior.ALONE,
         WITNESS: ExpectedBehavior.UNDISTURBED,
     }
-    for role, expected in outcome.items():
+    for role, expected in expected_by_role.items():
         minority = None if role is WITNESS else role
         yield FaultScenario(f"{role}-cut-off", (CutLinks(both(role, EVERYONE)),), expected, minority)
         yield FaultScenario(f"{role}-mute", (CutLinks(((role, EVERYONE),)),), expected, minority)
@@ -57,7 +57,7 @@ def _hosts_cut_off() -> Iterator[FaultScenario]:
     yield FaultScenario(
         "backup-cut-off-long", (CutLinks(both(BACKUP, EVERYONE)),), ExpectedBehavior.ALONE, BACKUP, LONG_MS
     )
-    # Whether the witness hears that it shrinks is a matter of what TCP still sends unacknowledged.
+    # Whether the primary's shrink request reaches the witness depends on what TCP sends without acknowledgements.
     yield FaultScenario("primary-deaf", (CutLinks(((EVERYONE, PRIMARY),)),), ExpectedBehavior.SAFE, PRIMARY)
     yield FaultScenario(
         "primary-with-clients",
@@ -78,8 +78,8 @@ def _bad_links() -> Iterator[FaultScenario]:
     yield FaultScenario("delay", (Impair(Impairment(delay_ms=200)),), ExpectedBehavior.SAFE)
     yield FaultScenario("jitter", (Impair(Impairment(jitter_ms=200)),), ExpectedBehavior.SAFE)
     yield FaultScenario("duplicates", (Impair(Impairment(duplicates=0.2)),), ExpectedBehavior.SAFE)
-    everything = Impairment(loss=0.05, duplicates=0.05, delay_ms=20, jitter_ms=100)
-    yield FaultScenario("loss-duplicates-jitter", (Impair(everything),), ExpectedBehavior.SAFE)
+    all_impairments = Impairment(loss=0.05, duplicates=0.05, delay_ms=20, jitter_ms=100)
+    yield FaultScenario("loss-duplicates-jitter", (Impair(all_impairments),), ExpectedBehavior.SAFE)
 
 
 def _processes() -> Iterator[FaultScenario]:
@@ -100,11 +100,11 @@ def _processes() -> Iterator[FaultScenario]:
 
 def _clocks() -> Iterator[FaultScenario]:
     for role in (PRIMARY, BACKUP, WITNESS):
-        for ahead_s, word in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
-            yield FaultScenario(f"{role}-clock-{word}", (ClockJump(role, ahead_s),), ExpectedBehavior.UNDISTURBED)
-    for ahead_s, word in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
+        for ahead_s, direction in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
+            yield FaultScenario(f"{role}-clock-{direction}", (ClockJump(role, ahead_s),), ExpectedBehavior.UNDISTURBED)
+    for ahead_s, direction in ((HOUR_S, "ahead"), (-HOUR_S, "back")):
         faults = (ClockJump(BACKUP, ahead_s), KillProcess(PRIMARY))
-        yield FaultScenario(f"backup-clock-{word}-takeover", faults, ExpectedBehavior.TAKEOVER)
+        yield FaultScenario(f"backup-clock-{direction}-takeover", faults, ExpectedBehavior.TAKEOVER)
 
 
 TOPOLOGIES: Final = {topology.name: topology for topology in _topologies()}

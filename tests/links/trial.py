@@ -1,4 +1,4 @@
-"""One trial of a topology: a cluster under load, its faults, what must be seen while they last, and the checker."""
+"""One trial of a topology: load a cluster, inject the faults, check its behavior and run the consistency checker."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from ops.lab.drills.fault_trial import (
 from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget
 from tests.links.faults import ClockJump, Flap
 
-BACK_WITHIN_S: Final = 10.0
-"""After a cut, however long it was: no process waits for the kernel's next attempt to connect."""
+RECONNECT_WITHIN_S: Final = 10.0
+"""Applies after a cut of any length, because no process waits for the kernel's next connection retry."""
 
 HELD_BEYOND_GRACE_MS: Final = 1_000
-"""Every fault lasts so much longer than what makes a server act."""
+"""How much longer than the failure detection timeout each fault lasts."""
 
 
 @dataclass(slots=True, frozen=True)
 class Trial:
-    """What was seen. Times are in ms.
+    """The measurements of one trial. Times are in ms.
 
-    detect_ms, promote_ms   from the log: silence when a backup acted, and from then to its first batch;
-                            None if none did
+    detect_ms, promote_ms   from the log: time until a backup acted, and from then to its first batch;
+                            None without a failover
     first_reply_ms          from the fault to the first result of a later epoch, at the clients of host c
     unavailable_ms          longest time without a result at the clients of host c, from the fault to the end
     """
@@ -60,72 +60,74 @@ class Trial:
 def run_trial(
     lab: DrillEnvironment, cluster: RunningCluster, topology: FaultScenario, clients: ClientCounts, seed: int
 ) -> Trial:
-    """Do a topology's faults once to a cluster that is in sync. The same seed draws the same.
+    """Inject a topology's faults once into a cluster that is in sync. The seed determines all random choices.
 
-    Raises CommandExit if a process ends that should not, or the cluster does not heal; UnsupportedHost.
+    Raises CommandExit if a process exits unexpectedly or the cluster does not recover, and UnsupportedHost.
     """
     scene = set_scene(lab, cluster, random.Random(f"{topology.name} {seed}"))
     until(lambda: at_rest(lab.config, scene.epoch), HEALED_WITHIN_S, ())
-    began_seq = head_seq(lab.config)
+    start_seq = head_seq(lab.config)
     with under_load(lab, clients, seed) as loads:
         rush(loads)
         hold_ms = max(lab.config.timing.grace_ms + HELD_BEYOND_GRACE_MS, topology.hold_ms)
-        course = strike(scene, topology, loads, hold_ms)
-        healing_s = time.monotonic()
+        timeline = strike(scene, topology, loads, hold_ms)
+        heal_started_s = time.monotonic()
         await_ready(cluster)
-        heal_ms = (time.monotonic() - healing_s) * 1_000
+        heal_ms = (time.monotonic() - heal_started_s) * 1_000
         drain(lab.config, loads)
-    verdict = judge(lab.config, loads, began_seq)
-    promoted = next((epoch for epoch in verdict.epochs if epoch.cause == "failover"), None)
+    verdict = judge(lab.config, loads, start_seq)
+    failover_epoch = next((epoch for epoch in verdict.epochs if epoch.cause == "failover"), None)
     return Trial(
         verdict=verdict,
-        detect_ms=promoted.silence_ms if promoted else None,
-        promote_ms=promoted.promote_ms if promoted else None,
-        first_reply_ms=course.first_reply_ms,
-        unavailable_ms=longest_gap_us(loads[0].journal.spans, course.began_us) / 1_000,
+        detect_ms=failover_epoch.silence_ms if failover_epoch else None,
+        promote_ms=failover_epoch.promote_ms if failover_epoch else None,
+        first_reply_ms=timeline.first_reply_ms,
+        unavailable_ms=longest_gap_us(loads[0].journal.spans, timeline.began_us) / 1_000,
         heal_ms=heal_ms,
         failures=[
-            *verdict.broken(), *_unexpected(scene, topology, course, verdict, loads), *_late(topology, heal_ms)
+            *verdict.broken(),
+            *_behavior_problems(scene, topology, timeline, verdict, loads),
+            *_recovery_problems(topology, heal_ms),
         ],
     )
 
 
-def _unexpected(
+def _behavior_problems(
     scene: FaultContext,
     topology: FaultScenario,
-    course: FaultTimeline,
+    timeline: FaultTimeline,
     verdict: ConsistencyReport,
     loads: Sequence[SustainedLoad],
 ) -> Iterator[str]:
-    """What a fault should have brought about and did not, or should not have and did."""
+    """Yield each difference between the expected and the observed behavior."""
     expected, epochs = topology.expected, verdict.epochs
-    told = [(epoch.cause, epoch.primary) for epoch in epochs]
-    if not course.was_seen:
+    epoch_changes = [(epoch.cause, epoch.primary) for epoch in epochs]
+    if not timeline.was_seen:
         yield f"not seen within {SEEN_WITHIN_S:g} s: {expected.value}"
     if (expected is ExpectedBehavior.UNDISTURBED and epochs) or (
-        expected is ExpectedBehavior.WAITS and course.epoch > scene.epoch
+        expected is ExpectedBehavior.WAITS and timeline.epoch > scene.epoch
     ):
-        yield f"epochs began: {told}"
-    if expected is ExpectedBehavior.ALONE and told[:1] != [("shrink", scene.primary)]:
-        yield f"{scene.primary} did not shrink first: {told}"
-    if expected is ExpectedBehavior.TAKEOVER and told[:1] != [("failover", scene.backup)]:
-        yield f"{scene.backup} did not take over first: {told}"
-    during = asked_and_answered(loads[0].journal.spans, course)
-    if expected.serves and not during:
+        yield f"epochs began: {epoch_changes}"
+    if expected is ExpectedBehavior.ALONE and epoch_changes[:1] != [("shrink", scene.primary)]:
+        yield f"{scene.primary} did not shrink first: {epoch_changes}"
+    if expected is ExpectedBehavior.TAKEOVER and epoch_changes[:1] != [("failover", scene.backup)]:
+        yield f"{scene.backup} did not take over first: {epoch_changes}"
+    results_during_fault = asked_and_answered(loads[0].journal.spans, timeline)
+    if expected.serves and not results_during_fault:
         yield "no result while the fault lasted"
-    if expected is ExpectedBehavior.WAITS and during:
-        yield f"{during} results, though no server may decide"
-    minority = minority_results(scene, topology, course, loads)
-    if minority:
-        yield f"{minority} results on the side of the {topology.minority}, a minority"
-    jumps = [fault.role for fault in topology.faults if isinstance(fault, ClockJump)]
-    if jumps and verdict.expired:
+    if expected is ExpectedBehavior.WAITS and results_during_fault:
+        yield f"{results_during_fault} results, though no server may decide"
+    minority_count = minority_results(scene, topology, timeline, loads)
+    if minority_count:
+        yield f"{minority_count} results on the side of the {topology.minority}, a minority"
+    roles_with_clock_jump = [fault.role for fault in topology.faults if isinstance(fault, ClockJump)]
+    if roles_with_clock_jump and verdict.expired:
         yield f"{verdict.expired} holds expired as a clock jumped"
-    if FaultTarget.PRIMARY in jumps and not verdict.clock_anomalies:
+    if FaultTarget.PRIMARY in roles_with_clock_jump and not verdict.clock_anomalies:
         yield "no ClockAnomaly says that the primary's clock jumped"
 
 
-def _late(topology: FaultScenario, heal_ms: float) -> Iterator[str]:
-    """Links that are there again and not used."""
-    if heal_ms > BACK_WITHIN_S * 1_000 and all(isinstance(fault, CutLinks | Flap) for fault in topology.faults):
-        yield f"ready only {heal_ms / 1_000:.1f} s after the links were"
+def _recovery_problems(topology: FaultScenario, heal_ms: float) -> Iterator[str]:
+    """Yield a problem if the cluster was slow to reconnect after its links were restored."""
+    if heal_ms > RECONNECT_WITHIN_S * 1_000 and all(isinstance(fault, CutLinks | Flap) for fault in topology.faults):
+        yield f"ready only {heal_ms / 1_000:.1f} s after the links were restored"

@@ -1,7 +1,7 @@
-"""Wall clocks of single processes that jump when told to; every other clock goes on as it does.
+"""Shift the wall clock of individual processes, leaving all other clocks unchanged.
 
-The system's own wall clock is not touched: a library that is loaded into the process answers for it (wall_clock.c).
-Each process has a file in the cluster's directory that says how far its clock is ahead.
+A preloaded library (wall_clock.c) adds an offset to the system's wall clock. Each process reads its offset from a file
+in the cluster's directory.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ SOURCE: Final = Path(__file__).with_name("wall_clock.c")
 
 
 def with_wall_clocks(directory: Path, surroundings: Surround) -> Surround:
-    """The same surroundings, with a wall clock for each process. Raises UnsupportedHost if there is no C compiler."""
+    """Add a shiftable wall clock to each process's launch options. Raises UnsupportedHost if gcc is missing."""
     compiler, library = shutil.which("gcc"), directory / "wall_clock.so"
     if compiler is None:
-        raise UnsupportedHost("the clock that jumps is compiled with gcc: apt-get install gcc")
+        raise UnsupportedHost("shifting wall clocks requires gcc: apt-get install gcc")
     options = ["-O2", "-Wall", "-Werror", "-shared", "-fPIC"]
     subprocess.run([compiler, *options, "-o", library, SOURCE, "-ldl"], check=True)
 
     def with_clock(process: str) -> LaunchOptions:
-        plain = surroundings(process)
+        launch_options = surroundings(process)
         set_clock(directory, process, 0)
-        loaded = {"LD_PRELOAD": str(library), "WALL_CLOCK_OFFSET": str(_offset(directory, process))}
-        return plain._replace(environ={**plain.environ, **loaded})
+        preload_environ = {"LD_PRELOAD": str(library), "WALL_CLOCK_OFFSET": str(_offset(directory, process))}
+        return launch_options._replace(environ={**launch_options.environ, **preload_environ})
 
     return with_clock
 
 
 def set_clock(directory: Path, process: str, ahead_s: int) -> None:
-    """From now on the process's wall clock is so far ahead of the system's, or behind it."""
+    """Set the offset of the process's wall clock from the system's. It may be negative."""
     path = _offset(directory, process)
     with path.open("r+b" if path.exists() else "wb") as file:  # the process has it mapped
         file.write(struct.pack("=q", ahead_s * 1_000_000_000))

@@ -1,4 +1,4 @@
-"""A cluster that knows principals of every kind, and some whose keys were revoked while it ran."""
+"""A cluster with principals of every kind, some of whose keys were revoked while it was running."""
 
 from __future__ import annotations
 
@@ -14,50 +14,50 @@ from ops.cluster.directory import log_directory, prepare
 from tests.process.fixtures import clients, journal, term
 from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check
-from tests.security.visitors import Visitors
+from tests.security.raw_clients import RawClients
 
-__all__ = ["clients", "journal", "running", "term", "visitors"]
+__all__ = ["clients", "journal", "raw_clients", "running", "term"]
 
-FURTHER = ("server:c", "faculty:501", "faculty:502", "program:1/1", "operator:ana")
-"""Who has keys beside those that a cluster has anyway."""
+EXTRA_PRINCIPALS = ("server:c", "faculty:501", "faculty:502", "program:1/1", "operator:ana")
+"""Principals that get keys in addition to the cluster's default ones."""
 
-REVOKED = ("server:gone", "faculty:666", "program:1/66")
-"""Who had some."""
+REVOKED_PRINCIPALS = ("server:gone", "faculty:666", "program:1/66")
+"""Principals whose keys are revoked after the cluster starts."""
 
 SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "600000"}
-"""No pause of a busy machine is taken for a death, and no hold expires while a stranger is watched."""
+"""Long timeouts, so that a busy machine causes no failover and no hold expires during a test."""
 
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory, journal: Journal) -> Iterator[RunningCluster]:
-    """The module's cluster, with two faculties; in the end its logs must bear out what the clients saw."""
+    """A cluster with two faculties. At teardown, its logs are checked against the results that clients saw."""
     directory = tmp_path_factory.mktemp("c") / "c"
     config = prepare(directory, faculties=2, overrides={})
-    ensure_keys(config, map(principal, (*FURTHER, *REVOKED)))
+    ensure_keys(config, map(principal, (*EXTRA_PRINCIPALS, *REVOKED_PRINCIPALS)))
     with cluster(directory, settings=SETTINGS) as started:
-        for one in REVOKED:
-            assert remove_allowed(config.keys, principal(one))
-        wait_for(lambda: _all_know(started), "every process has read the keys again")
+        for name in REVOKED_PRINCIPALS:
+            assert remove_allowed(config.keys, principal(name))
+        wait_for(lambda: _have_all_reloaded_keys(started), "every process has read the keys again")
         started.wait_ready()
         yield started
         check(started, journal)
 
 
-def _all_know(running: RunningCluster) -> bool:
-    """Whether what each process last said of the keys is how many there are."""
+def _have_all_reloaded_keys(running: RunningCluster) -> bool:
+    """Return whether every process has logged the current number of allowed keys."""
     count = len(list((running.directory / "keys" / "allowed").glob("*.toml")))
     logs = [path for path in log_directory(running.directory).glob("*.log") if path.stem != "init"]
-    return all(_last_count(path.read_text()) == count for path in logs)
+    return all(_last_key_count(path.read_text()) == count for path in logs)
 
 
-def _last_count(said: str) -> int | None:
-    changes = [line for line in said.splitlines() if '"keys changed"' in line]
+def _last_key_count(log_text: str) -> int | None:
+    changes = [line for line in log_text.splitlines() if '"keys changed"' in line]
     return json.loads(changes[-1])["allowed"] if changes else None
 
 
 @pytest.fixture
-def visitors(running: RunningCluster) -> Iterator[Visitors]:
-    """Raw peers of the module's cluster, gone after the test."""
-    made = Visitors(running)
-    yield made
-    made.close()
+def raw_clients(running: RunningCluster) -> Iterator[RawClients]:
+    """A factory of raw client sockets, which are closed after the test."""
+    factory = RawClients(running)
+    yield factory
+    factory.close()

@@ -1,4 +1,4 @@
-"""Every form in which a cluster's secret keys could be found where they do not belong."""
+"""Search data for a cluster's secret keys in any common encoding."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from zmq.utils import z85
 
 
 def secret_texts(keys: Path) -> frozenset[bytes]:
-    """Of every secret below that directory: as it is stored, as bytes, in hexadecimal and in base 64."""
+    """Return every secret key under `keys` as raw bytes and in Z85, hexadecimal and Base64."""
     return frozenset(text for path in (keys / "secret").glob("*.toml") for text in _texts(path))
 
 
@@ -24,6 +24,5 @@ def _texts(path: Path) -> Iterator[bytes]:
         yield from (secret, secret.hex().encode(), secret.hex().upper().encode(), b64encode(secret), z85.encode(secret))
 
 
-def found_in(data: bytes, texts: frozenset[bytes]) -> bool:
-    """Whether one of them is in there."""
+def contains_secret(data: bytes, texts: frozenset[bytes]) -> bool:
     return any(text in data for text in texts)

@@ -1,4 +1,4 @@
-"""Where nobody is there to ask who may come, nobody comes: at every kind of door, with keys that are allowed."""
+"""Without an authenticator, every kind of listener refuses all clients, even those with allowed keys."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ from nodes.transport.sockets import Context, Socket
 
 A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
-ANYWHERE = "tcp://127.0.0.1:*"
-DOORS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
+ANY_PORT = "tcp://127.0.0.1:*"
+LISTENERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
     authorization.REQUESTS: (A, sockets.request_router),
     authorization.HEARTBEATS: (A, sockets.heartbeat_pub),
     authorization.BATCHES: (A, sockets.batch_pub),
@@ -33,89 +33,98 @@ DOORS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket
     authorization.WITNESS: (WITNESS, sockets.witness_router),
     PROGRAMS: (F1, partial(sockets.request_router, door=PROGRAMS)),
 }
-"""Whose each is."""
+"""The owner and socket factory of each listener."""
 
-CALLERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    authorization.REQUESTS: (F1, lambda context, endpoint, own: sockets.request_dealer(context, endpoint, A, own)),
+CLIENTS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
+    authorization.REQUESTS: (
+        F1,
+        lambda context, endpoint, security: sockets.request_dealer(context, endpoint, A, security),
+    ),
     authorization.HEARTBEATS: (
         F1,
-        lambda context, endpoint, own: sockets.heartbeat_sub(context, endpoint, b"", A, own),
+        lambda context, endpoint, security: sockets.heartbeat_sub(context, endpoint, b"", A, security),
     ),
-    authorization.BATCHES: (B, lambda context, endpoint, own: sockets.batch_sub(context, endpoint, A, own)),
-    authorization.BEACONS: (B, lambda context, endpoint, own: sockets.beacon_sub(context, endpoint, A, own)),
-    authorization.REPAIR: (B, lambda context, endpoint, own: sockets.repair_dealer(context, endpoint, A, own)),
+    authorization.BATCHES: (B, lambda context, endpoint, security: sockets.batch_sub(context, endpoint, A, security)),
+    authorization.BEACONS: (B, lambda context, endpoint, security: sockets.beacon_sub(context, endpoint, A, security)),
+    authorization.REPAIR: (
+        B,
+        lambda context, endpoint, security: sockets.repair_dealer(context, endpoint, A, security),
+    ),
     authorization.WITNESS: (A, sockets.witness_dealer),
-    PROGRAMS: (P1, lambda context, endpoint, own: sockets.request_req(context, endpoint, F1, own)),
+    PROGRAMS: (P1, lambda context, endpoint, security: sockets.request_req(context, endpoint, F1, security)),
 }
-"""Who may come there."""
+"""An authorized principal and its socket factory, for each listener."""
 
 
 class Idle:
-    """A process that waits for nothing."""
+    """An event loop handler with no work."""
 
     def deadline(self) -> int:
         return 0
 
     def on_turn(self, now: ClockReading) -> None:
-        """Nothing is to be done."""
+        """Do nothing."""
 
 
 class Process:
-    """What one principal listens with; nobody is asked in it before `begin_to_ask`."""
+    """The listeners of one principal, which have no authenticator until `start_authenticator` is called."""
 
-    def __init__(self, keys: Path, own: Principal, stack: ExitStack) -> None:
-        self.security = CurveSecurity(keys, own, NAMES)
+    def __init__(self, keys: Path, principal: Principal, stack: ExitStack) -> None:
+        self.security = CurveSecurity(keys, principal, NAMES)
         self.context, self.loop = sockets.context(), Loop()
         self._stack = stack
         stack.callback(self.context.term)
         stack.callback(self.loop.close)
 
-    def listen(self, door: str) -> str:
-        """Open a door and say where it is."""
-        socket = DOORS[door][1](self.context, ANYWHERE, self.security)
+    def listen(self, listener_name: str) -> str:
+        """Bind a listener and return its endpoint."""
+        socket = LISTENERS[listener_name][1](self.context, ANY_PORT, self.security)
         self._stack.callback(socket.close)
         return sockets.bound_endpoint(socket)
 
-    def begin_to_ask(self) -> None:
-        """From now on somebody says who may come."""
+    def start_authenticator(self) -> None:
         self._stack.callback(Authenticator(self.security, self.loop, self.context, ROLES).close)
 
 
 @pytest.fixture
 def stack() -> Iterator[ExitStack]:
-    """Closes everything in the end."""
-    with ExitStack() as made:
-        yield made
+    with ExitStack() as exit_stack:
+        yield exit_stack
 
 
-def handshakes(keys: Path, endpoints: Mapping[str, str], stack: ExitStack) -> dict[str, Socket]:
-    """Somebody who may come at each door, and what tells that he was let in."""
-    context, told = sockets.context(), {}
+def connect_clients(keys: Path, endpoints: Mapping[str, str], stack: ExitStack) -> dict[str, Socket]:
+    """Connect an authorized client to each listener, and return monitors for their successful handshakes."""
+    context, monitors = sockets.context(), {}
     stack.callback(context.term)
-    for door, (own, call) in CALLERS.items():
-        caller = call(context, endpoints[door], CurveSecurity(keys, own, NAMES))
-        stack.callback(caller.close)
-        told[door] = caller.get_monitor_socket(zmq.EVENT_HANDSHAKE_SUCCEEDED)
-        stack.callback(told[door].close)
-        stack.callback(caller.disable_monitor)
-    return told
+    for listener_name, (principal, connect) in CLIENTS.items():
+        client = connect(context, endpoints[listener_name], CurveSecurity(keys, principal, NAMES))
+        stack.callback(client.close)
+        monitors[listener_name] = client.get_monitor_socket(zmq.EVENT_HANDSHAKE_SUCCEEDED)
+        stack.callback(monitors[listener_name].close)
+        stack.callback(client.disable_monitor)
+    return monitors
 
 
-def test_cp11_a_door_without_an_authenticator_lets_nobody_in(tmp_path: Path, stack: ExitStack) -> None:
-    for one in (A, B, WITNESS, F1, P1):
-        keys = new_keys(one, "2026-01-31T12:00:00Z")
+def test_cp11_listener_without_an_authenticator_admits_no_client(tmp_path: Path, stack: ExitStack) -> None:
+    for key_owner in (A, B, WITNESS, F1, P1):
+        keys = new_keys(key_owner, "2026-01-31T12:00:00Z")
         save_secret(tmp_path, keys)
         save_allowed(tmp_path, keys.public)
-    processes = {own: Process(tmp_path, own, stack) for own in {own for own, _ in DOORS.values()}}
-    endpoints = {door: processes[own].listen(door) for door, (own, _) in DOORS.items()}
+    processes = {
+        principal: Process(tmp_path, principal, stack)
+        for principal in {principal for principal, _ in LISTENERS.values()}
+    }
+    endpoints = {
+        listener_name: processes[principal].listen(listener_name) for listener_name, (principal, _) in LISTENERS.items()
+    }
     assert endpoints.keys() == set(ROLES.table)
-    told = handshakes(tmp_path, endpoints, stack)
+    monitors = connect_clients(tmp_path, endpoints, stack)
     poller = zmq.Poller()
-    for events in told.values():
-        poller.register(events, zmq.POLLIN)
+    for monitor in monitors.values():
+        poller.register(monitor, zmq.POLLIN)
     assert not poller.poll(1_500), "far longer than a handshake takes"
     for process in processes.values():
-        process.begin_to_ask()
-    while not all(events.poll(0) for events in told.values()):
+        process.start_authenticator()
+    while not all(monitor.poll(0) for monitor in monitors.values()):
         for process in processes.values():
             process.loop.turn(Idle())

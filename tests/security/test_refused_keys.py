@@ -1,4 +1,4 @@
-"""A node that cannot trust its own secret key does not start, and says why in one sentence without the secret."""
+"""A node refuses to start if its secret key is unsafe or invalid, with a one-line error that omits the secret."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from nodes.rooms.principals import Principal, principal
 from ops.cluster.directory import config_in_force, prepare
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import aulario
-from tests.security.secret_texts import found_in, secret_texts
+from tests.security.secret_texts import contains_secret, secret_texts
 
 REFUSED = 1
 PROCESSES = {"server:a": ("server", "a"), "witness": ("witness",), "faculty:1": ("faculty", "1")}
-ANOTHER = principal("server:b")
+OTHER_PRINCIPAL = principal("server:b")
 
 
 @pytest.fixture(scope="module")
 def initialised(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A cluster's directory with data directories and keys; it never ran."""
+    """The directory of a cluster that has data directories and keys, and has never run."""
     directory = tmp_path_factory.mktemp("k") / "c"
     config = prepare(directory, base_port=free_base_port(), faculties=1, overrides={})
     initialise(config)
@@ -35,57 +35,57 @@ def initialised(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def directory(initialised: Path, tmp_path: Path) -> Path:
-    """A copy of it."""
+    """A copy of the initialized cluster directory."""
     return Path(shutil.copytree(initialised, tmp_path / "c"))
 
 
-def _open_to_others(keys: Path, own: Principal) -> None:
-    secret_path(keys, own).chmod(0o640)
+def _make_key_group_readable(keys: Path, owner: Principal) -> None:
+    secret_path(keys, owner).chmod(0o640)
 
 
-def _in_an_open_directory(keys: Path, own: Principal) -> None:
+def _make_directory_accessible(keys: Path, owner: Principal) -> None:
     (keys / "secret").chmod(0o711)
 
 
-def _missing(keys: Path, own: Principal) -> None:
-    secret_path(keys, own).unlink()
+def _remove_key(keys: Path, owner: Principal) -> None:
+    secret_path(keys, owner).unlink()
 
 
-def _anothers(keys: Path, own: Principal) -> None:
-    secret_path(keys, own).write_bytes(secret_path(keys, ANOTHER).read_bytes())
+def _replace_with_another_key(keys: Path, owner: Principal) -> None:
+    secret_path(keys, owner).write_bytes(secret_path(keys, OTHER_PRINCIPAL).read_bytes())
 
 
-def _cut_short(keys: Path, own: Principal) -> None:
-    path = secret_path(keys, own)
+def _corrupt_key(keys: Path, owner: Principal) -> None:
+    path = secret_path(keys, owner)
     path.write_text(path.read_text().replace('curve_secret = "', 'curve_secret = "!'))
 
 
-def _where_others_may_write(place: str, keys: Path, own: Principal) -> None:
-    (keys / place).resolve().chmod(0o757)
+def _make_world_writable(relative_path: str, keys: Path, owner: Principal) -> None:
+    (keys / relative_path).resolve().chmod(0o757)
 
 
 FAULTS: dict[str, tuple[Callable[[Path, Principal], None], str]] = {
-    "open to others": (_open_to_others, "is accessible to other users"),
-    "in an open directory": (_in_an_open_directory, "is accessible to other users"),
-    "missing": (_missing, "is missing"),
-    "another's": (_anothers, "holds the keys of server:b, not of"),
-    "malformed": (_cut_short, "is not a valid key file"),
-    "among keys that others may write": (partial(_where_others_may_write, "."), "is writable by other users"),
-    "beside a list that others may write": (partial(_where_others_may_write, "allowed"), "is writable by other users"),
-    "below a directory that others may write": (partial(_where_others_may_write, ".."), "is writable by other users"),
+    "open to others": (_make_key_group_readable, "is accessible to other users"),
+    "in an open directory": (_make_directory_accessible, "is accessible to other users"),
+    "missing": (_remove_key, "is missing"),
+    "another's": (_replace_with_another_key, "holds the keys of server:b, not of"),
+    "malformed": (_corrupt_key, "is not a valid key file"),
+    "among keys that others may write": (partial(_make_world_writable, "."), "is writable by other users"),
+    "beside a list that others may write": (partial(_make_world_writable, "allowed"), "is writable by other users"),
+    "below a directory that others may write": (partial(_make_world_writable, ".."), "is writable by other users"),
 }
 
 
-@pytest.mark.parametrize("own", PROCESSES)
+@pytest.mark.parametrize("owner", PROCESSES)
 @pytest.mark.parametrize("fault", FAULTS)
-def test_a_node_does_not_start_with_a_secret_key_that_is(directory: Path, fault: str, own: str) -> None:
+def test_node_refuses_to_start_with_an_unsafe_or_invalid_secret_key(directory: Path, fault: str, owner: str) -> None:
     keys = config_in_force(directory).keys
     secrets = secret_texts(keys)
-    spoil, sentence = FAULTS[fault]
-    spoil(keys, principal(own))
-    done = aulario(*PROCESSES[own], "--dir", directory)
-    assert done.returncode == REFUSED, done.stderr
-    (said,) = [line for line in done.stderr.splitlines() if not line.startswith("{")]
-    assert sentence in said
-    assert str(keys) in said
-    assert not found_in((done.stdout + done.stderr).encode(), secrets)
+    apply_fault, expected_message = FAULTS[fault]
+    apply_fault(keys, principal(owner))
+    process = aulario(*PROCESSES[owner], "--dir", directory)
+    assert process.returncode == REFUSED, process.stderr
+    (error_line,) = [line for line in process.stderr.splitlines() if not line.startswith("{")]
+    assert expected_message in error_line
+    assert str(keys) in error_line
+    assert not contains_secret((process.stdout + process.stderr).encode(), secrets)

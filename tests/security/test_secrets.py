@@ -1,5 +1,4 @@
-"""Secret keys stay in their files: nothing that a running cluster writes, says or shows holds one, and nobody else may
-enter where they lie. HTTP is for this host alone."""
+"""Secret keys appear only in their own files, which other users cannot access. HTTP listens on loopback only."""
 
 from __future__ import annotations
 
@@ -19,9 +18,9 @@ from ops.cluster.status_polling import process_names
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.wire_client import ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys
-from tests.security.doors import Place, places
-from tests.security.secret_texts import found_in, secret_texts
-from tests.security.visitors import STRANGERS, Visitors
+from tests.security.listeners import Listener, listeners_of
+from tests.security.raw_clients import UNAUTHORIZED_CLIENTS, RawClients
+from tests.security.secret_texts import contains_secret, secret_texts
 from tests.waiting import WITHIN_S
 
 TARGETS = ("/metrics", "/status", "/livez", "/readyz", "/primary", "/backup", "/nothing")
@@ -29,19 +28,21 @@ TARGETS = ("/metrics", "/status", "/livez", "/readyz", "/primary", "/backup", "/
 
 @pytest.fixture
 def secrets(running: RunningCluster) -> frozenset[bytes]:
-    """What must not be found."""
     return secret_texts(running.directory / "keys")
 
 
 @pytest.fixture(scope="module")
-def disturbed(running: RunningCluster) -> RunningCluster:
-    """The cluster once it had reason to speak of keys: strangers came, a key was rotated, rooms were granted."""
-    with closing(Visitors(running)) as visitors, wire_clients(WireKeys(running)) as clients:
-        for place in places(running).values():
-            before = sum(place.refused().values())
-            for kind in STRANGERS:
-                visitors.stranger(kind, place)
-            wait_for(partial(_has_refused, place, before + len(STRANGERS)), f"strangers refused at {place.door}")
+def exercised_cluster(running: RunningCluster) -> RunningCluster:
+    """The cluster after activity that involves keys: refused clients, a key rotation and an allocation."""
+    with closing(RawClients(running)) as raw_clients, wire_clients(WireKeys(running)) as clients:
+        for listener in listeners_of(running).values():
+            refusals_before = sum(listener.refusal_counts().values())
+            for kind in UNAUTHORIZED_CLIENTS:
+                raw_clients.connect_unauthorized(kind, listener)
+            wait_for(
+                partial(_has_refused, listener, refusals_before + len(UNAUTHORIZED_CLIENTS)),
+                f"unauthorized clients refused at {listener.name}",
+            )
         assert aulario("keys", "rotate", "operator:ana", "--dir", running.directory).returncode == 0
         client, request = clients.dealer(running.active()["requests"]), sol("2025-2", 1, 1)
         client.ask(request)
@@ -49,15 +50,15 @@ def disturbed(running: RunningCluster) -> RunningCluster:
     return running
 
 
-def _has_refused(place: Place, count: int) -> bool:
-    return sum(place.refused().values()) >= count
+def _has_refused(listener: Listener, count: int) -> bool:
+    return sum(listener.refusal_counts().values()) >= count
 
 
 def processes(running: RunningCluster) -> Iterator[int]:
-    """Of everything that runs: `up` itself, what it started, and the workers of the servers."""
-    started: set[int] = set(read_processes(running.directory).values())
-    yield from started
-    yield from {_parent(pid) for pid in started}
+    """Yield the pids of `up`, the processes that it started, and the servers' workers."""
+    started_pids: set[int] = set(read_processes(running.directory).values())
+    yield from started_pids
+    yield from {_parent(pid) for pid in started_pids}
     for server in running.status()["servers"]:
         yield from _children(server["pid"])
 
@@ -80,64 +81,73 @@ def get(http: str, target: str) -> bytes:
         connection.close()
 
 
-def test_no_secret_is_in_any_file_but_its_own(disturbed: RunningCluster, secrets: frozenset[bytes]) -> None:
-    """Logs, data directories and everything else below the cluster's directory."""
-    files = [path for path in disturbed.directory.rglob("*") if path.is_file()]
-    holding = {path for path in files if found_in(path.read_bytes(), secrets)}
-    assert holding == set((disturbed.directory / "keys" / "secret").glob("*.toml"))
+def test_secret_keys_appear_only_in_their_key_files(
+    exercised_cluster: RunningCluster, secrets: frozenset[bytes]
+) -> None:
+    """Covers logs, data directories and every other file under the cluster's directory."""
+    files = [path for path in exercised_cluster.directory.rglob("*") if path.is_file()]
+    files_with_secrets = {path for path in files if contains_secret(path.read_bytes(), secrets)}
+    assert files_with_secrets == set((exercised_cluster.directory / "keys" / "secret").glob("*.toml"))
     assert {"server-a.log", "witness.log", "faculties.log"} <= {path.name for path in files}
-    assert not found_in(disturbed.said().encode(), secrets)
+    assert not contains_secret(exercised_cluster.said().encode(), secrets)
 
 
-def test_no_secret_is_shown(disturbed: RunningCluster, secrets: frozenset[bytes]) -> None:
-    """Over HTTP, and by the commands that speak of configuration and keys."""
-    for http in process_names(disturbed.config).values():
+def test_secret_keys_do_not_appear_in_http_responses_or_command_output(
+    exercised_cluster: RunningCluster, secrets: frozenset[bytes]
+) -> None:
+    for http in process_names(exercised_cluster.config).values():
         for target in TARGETS:
-            assert not found_in(get(http, target), secrets)
-    shown = [
-        aulario(*command, "--dir", disturbed.directory, "-o", output)
+            assert not contains_secret(get(http, target), secrets)
+    results = [
+        aulario(*command, "--dir", exercised_cluster.directory, "-o", output)
         for command, output in (
             (("config", "show"), "toml"), (("config", "show"), "json"), (("keys", "list"), "json"),
             (("keys", "list"), "csv"), (("status",), "json"),
         )
     ]  # fmt: skip
-    for done in shown:
-        assert done.returncode == 0, done.stderr
-        assert not found_in((done.stdout + done.stderr).encode(), secrets)
+    for result in results:
+        assert result.returncode == 0, result.stderr
+        assert not contains_secret((result.stdout + result.stderr).encode(), secrets)
 
 
-def test_no_secret_is_in_arguments_or_environment(disturbed: RunningCluster, secrets: frozenset[bytes]) -> None:
-    """Other users may read the arguments of a process, its children inherit its environment."""
-    expected = 1 + 4 + 2 * disturbed.config.workers
+def test_secret_keys_do_not_appear_in_process_arguments_or_environment(
+    exercised_cluster: RunningCluster, secrets: frozenset[bytes]
+) -> None:
+    """Other users can read a process's arguments, and its children inherit its environment."""
+    expected_count = 1 + 4 + 2 * exercised_cluster.config.workers
     pids = wait_for(  # a server has one more child while it computes a state digest
-        lambda: found if len(found := list(processes(disturbed))) == expected else None,
+        lambda: current_pids if len(current_pids := list(processes(exercised_cluster))) == expected_count else None,
         "up, what it started, and the servers' workers",
     )
     for pid in pids:
         for file in ("cmdline", "environ"):
-            assert not found_in(Path(f"/proc/{pid}/{file}").read_bytes(), secrets)
+            assert not contains_secret(Path(f"/proc/{pid}/{file}").read_bytes(), secrets)
 
 
-def test_nobody_else_may_enter_where_secrets_and_logs_of_events_lie(running: RunningCluster) -> None:
+def test_key_and_data_directories_are_accessible_only_to_their_owner(running: RunningCluster) -> None:
     config = running.config
-    data = config.witness.data, *(one.data for one in config.servers), *(one.data for one in config.faculties)
-    private = [config.keys / "secret", *data]
-    assert {S_IMODE(path.stat().st_mode) for path in private} == {0o700}
+    data_directories = (
+        config.witness.data,
+        *(node.data for node in config.servers),
+        *(node.data for node in config.faculties),
+    )
+    private_directories = [config.keys / "secret", *data_directories]
+    assert {S_IMODE(path.stat().st_mode) for path in private_directories} == {0o700}
     assert {S_IMODE(path.stat().st_mode) for path in (config.keys / "secret").iterdir()} == {0o600}
 
 
-def test_the_workers_socket_is_its_users_alone(running: RunningCluster) -> None:
-    """Whoever could write to it would take a worker's place, which has no key."""
+def test_worker_socket_is_accessible_only_to_its_owner(running: RunningCluster) -> None:
+    """Workers have no keys, so any user who could write to the socket could act as a worker."""
     for server in running.config.servers:
         status = (server.data / "workers").stat()
         assert S_ISSOCK(status.st_mode)
         assert S_IMODE(status.st_mode) == 0o600
 
 
-def test_http_is_served_to_this_host_alone(running: RunningCluster) -> None:
-    """A socket that is bound to any address at all would answer on every other one of the loopback network."""
+def test_http_listens_only_on_127_0_0_1(running: RunningCluster) -> None:
+    """A socket bound to the wildcard address would also accept connections on 127.0.0.2."""
     for http in process_names(running.config).values():
         _, port = http_address(http)
         assert get(http, "/livez") == b"ok\n"
-        with socket.socket() as elsewhere:
-            assert elsewhere.connect_ex(("127.0.0.2", port)) != 0
+        with socket.socket() as probe:
+            assert probe.connect_ex(("127.0.0.2", port)) != 0

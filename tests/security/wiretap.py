@@ -1,4 +1,4 @@
-"""A cluster whose every link runs through somebody who listens in, and who may change what is said."""
+"""A cluster whose links all pass through a relay that records traffic and can tamper with it."""
 
 from __future__ import annotations
 
@@ -23,80 +23,83 @@ from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.drills.tcp_relay_environment import TcpRelayEnvironment
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import wait_for
-from tests.security.steady import result_of
+from tests.security.steady_load import final_result
 
 RECORDED_BYTES_MAX: Final = 64 << 20
 FACULTY: Final = principals.faculty(501)
-"""Whose keys there are beside those that a cluster has anyway."""
+"""A principal that gets keys in addition to the cluster's default ones."""
 
 Change: TypeAlias = Callable[[bytes], bytes]
 
 
-class Ask(NamedTuple):
-    """Something that is to be changed once: the next at least so long chunk of a link, in one direction."""
+class Tampering(NamedTuple):
+    """A one-time change to the next chunk of at least `bytes_min` bytes on a link, in one direction."""
 
     link: Link
-    way: Direction
+    direction: Direction
     bytes_min: int
     change: Change
 
 
 class Wiretap:
-    """Hears everything; changes what it was asked to change, once."""
+    """Records all traffic, and applies a requested tampering once."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._heard: dict[tuple[Link, Direction], bytearray] = defaultdict(bytearray)
+        self._traffic: dict[tuple[Link, Direction], bytearray] = defaultdict(bytearray)
         self._bytes_left = RECORDED_BYTES_MAX
-        self._ask: Ask | None = None
+        self._tampering: Tampering | None = None
         self.changed = threading.Event()
 
-    def __call__(self, link: Link, way: Direction, said: bytes) -> bytes:
+    def __call__(self, link: Link, direction: Direction, data: bytes) -> bytes:
         """See ops.lab.drills.tcp_relay_environment.LinkTap."""
         with self._lock:
-            self._heard[link, way] += said[: self._bytes_left]
-            self._bytes_left -= min(len(said), self._bytes_left)
-            ask = self._ask
-            if ask is None or (ask.link, ask.way) != (link, way) or len(said) < ask.bytes_min:
-                return said
-            self._ask = None
+            self._traffic[link, direction] += data[: self._bytes_left]
+            self._bytes_left -= min(len(data), self._bytes_left)
+            tampering = self._tampering
+            if (
+                tampering is None
+                or (tampering.link, tampering.direction) != (link, direction)
+                or len(data) < tampering.bytes_min
+            ):
+                return data
+            self._tampering = None
         self.changed.set()
-        return ask.change(said)
+        return tampering.change(data)
 
-    def change_next(self, ask: Ask) -> None:
-        """Set `changed` once it is done."""
+    def change_next(self, tampering: Tampering) -> None:
+        """Schedule a tampering. The `changed` event is set when it has been applied."""
         self.changed.clear()
         with self._lock:
-            self._ask = ask
+            self._tampering = tampering
 
-    def heard(self) -> Mapping[tuple[Link, Direction], bytes]:
-        """Everything so far, by link and direction."""
+    def traffic(self) -> Mapping[tuple[Link, Direction], bytes]:
+        """Return the traffic so far, by link and direction."""
         with self._lock:
-            return {place: bytes(said) for place, said in self._heard.items()}
+            return {key: bytes(data) for key, data in self._traffic.items()}
 
 
-def flipped(said: bytes) -> bytes:
-    """One bit in the middle is another one."""
-    changed = bytearray(said)
-    changed[len(said) // 2] ^= 0x10
-    return bytes(changed)
+def flip_bit(data: bytes) -> bytes:
+    """Flip one bit in the middle of the data."""
+    tampered = bytearray(data)
+    tampered[len(data) // 2] ^= 0x10
+    return bytes(tampered)
 
 
-def doubled(said: bytes) -> bytes:
-    """It is said twice."""
-    return said * 2
+def duplicate(data: bytes) -> bytes:
+    return data * 2
 
 
-class Tapped(NamedTuple):
-    """Such a cluster. `config` has the endpoints themselves, `seen` those of the relays that clients go through."""
+class TappedCluster(NamedTuple):
+    """A cluster with a wiretap. `config` has the real endpoints, and `relayed_config` has those of the relays."""
 
     tap: Wiretap
     config: ClusterConfig
-    seen: ClusterConfig
+    relayed_config: ClusterConfig
     ready: dict[str, Any]
 
     def active(self) -> str:
-        """The name of the server that is active; waits for there to be one."""
+        """Wait until exactly one server is active, and return its name."""
         return wait_for(self._active, "one active server")
 
     def _active(self) -> str | None:
@@ -104,23 +107,25 @@ class Tapped(NamedTuple):
         return active[0] if len(active) == 1 else None
 
     def passive(self) -> str:
-        """The name of the other one."""
+        """Return the name of the passive server."""
         return next(server.name for server in self.config.servers if server.name != self.active())
 
     def head(self) -> int:
-        """Where the active server's log ends."""
+        """Return the last seq in the active server's log."""
         active = self.active()
         seq: int = next(server["seq"] for server in observe(self.config)["servers"] if server["name"] == active)
         return seq
 
     def ask(self, faculty_id: int, request: ProgramRequest) -> Res:
-        """A program's request at its faculty, through the tap, until something stands."""
-        own = self.config.faculty(faculty_id)
+        """Send a program's request to its faculty through the wiretap, and return the final result."""
+        faculty = self.config.faculty(faculty_id)
         with ExitStack() as stack:
-            relay = TcpRelay(_port(own.endpoint), lambda way, said: self.tap(("program", "faculty"), way, said))
+            relay = TcpRelay(
+                _port(faculty.endpoint), lambda direction, data: self.tap(("program", "faculty"), direction, data)
+            )
             stack.callback(relay.close)
             context = stack.enter_context(sockets.context())
-            return result_of(self.config, faculty_id, request, f"tcp://127.0.0.1:{relay.port}", context)
+            return final_result(self.config, faculty_id, request, f"tcp://127.0.0.1:{relay.port}", context)
 
 
 def _port(endpoint: str) -> int:
@@ -128,13 +133,13 @@ def _port(endpoint: str) -> int:
 
 
 @contextmanager
-def tapped(directory: Path, security: str, extra: Principal = FACULTY) -> Iterator[Tapped]:
-    """A cluster with one faculty of each pattern, ready and in sync."""
+def tapped_cluster(directory: Path, security: str, extra_principal: Principal = FACULTY) -> Iterator[TappedCluster]:
+    """Start a tapped cluster with one faculty of each pattern, and wait until it is in sync."""
     overrides = {"timing.profile": "slow", "security": security}
     config = prepare(directory, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides=overrides)
-    ensure_keys(config, [extra])
+    ensure_keys(config, [extra_principal])
     tap = Wiretap()
     with ExitStack() as stack:
         lab = TcpRelayEnvironment(directory, config, stack, tap)
         cluster = stack.enter_context(running_cluster(directory, lab.config, lab.surroundings))
-        yield Tapped(tap, config, lab.config, cluster.ready)
+        yield TappedCluster(tap, config, lab.config, cluster.ready)

@@ -1,4 +1,4 @@
-"""Programs that ask one after the other, each again with the same id until somebody can say how it ended."""
+"""Background load: programs send requests in sequence, retrying each with the same id until it has a final result."""
 
 from __future__ import annotations
 
@@ -22,38 +22,38 @@ PER_TERM: Final = 300
 ATTEMPT_LIMIT_US: Final = 6_000_000
 
 
-class Steady:
-    """The programs of one faculty, until `end`."""
+class SteadyLoad:
+    """Sends requests to one faculty from a thread until it is stopped."""
 
     def __init__(self, config: ClusterConfig, faculty_id: int) -> None:
         self._config = config
         self._faculty_id = faculty_id
         self._endpoint = config.faculty(faculty_id).endpoint
-        self._is_over = Event()
+        self._stop_event = Event()
         self._thread = Thread(target=self._run)
         self.results: list[Res] = []
         self._thread.start()
 
-    def end(self) -> None:
-        """After the request that is under way has ended."""
-        self._is_over.set()
+    def stop(self) -> None:
+        """Stop after the current request finishes."""
+        self._stop_event.set()
         self._thread.join()
 
     def _run(self) -> None:
         prefix = f"steady-{new_id()[:8]}"  # earlier loads on the same cluster may have filled their terms
         with sockets.context() as context:
             for number in count():
-                if self._is_over.is_set():
+                if self._stop_event.is_set():
                     return
                 term = f"{prefix}-{number // PER_TERM}"
                 request = ProgramRequest("Constante", 1, 0, term)
-                self.results.append(result_of(self._config, self._faculty_id, request, self._endpoint, context))
+                self.results.append(final_result(self._config, self._faculty_id, request, self._endpoint, context))
 
 
-def result_of(
+def final_result(
     config: ClusterConfig, faculty_id: int, request: ProgramRequest, endpoint: str, context: sockets.Context
 ) -> Res:
-    """What stands of a request to that faculty, which is reached at `endpoint`. Keys are read anew each time."""
+    """Send a request to the faculty at `endpoint` until it has a final result. Each attempt reloads the keys."""
     while True:
         reply = ask(
             principals.faculty(faculty_id), endpoint, request, AdaptiveTimeout(max_us=ATTEMPT_LIMIT_US),
@@ -68,13 +68,13 @@ def result_of(
 
 
 @contextmanager
-def steady(config: ClusterConfig, journal: Journal) -> Iterator[list[Steady]]:
-    """Programs at every faculty; in the end the journal knows what they were told."""
-    loads = [Steady(config, faculty.id) for faculty in config.faculties]
+def steady_load(config: ClusterConfig, journal: Journal) -> Iterator[list[SteadyLoad]]:
+    """Run a load at every faculty, and record the results in the journal afterwards."""
+    loads = [SteadyLoad(config, faculty.id) for faculty in config.faculties]
     try:
         yield loads
     finally:
         for load, faculty in zip(loads, config.faculties, strict=True):
-            load.end()
+            load.stop()
             for res in load.results:
                 journal.saw(faculty.id, fields_of(res))
