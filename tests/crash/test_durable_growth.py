@@ -41,7 +41,7 @@ def disk(tmp_path: Path) -> Iterator[LoopDisk]:
 
 @pytest.fixture
 def fail_next_flush(disk: LoopDisk, monkeypatch: pytest.MonkeyPatch) -> Callable[[FileTypeTest], None]:
-    """Make the disk fail during the next fsync of the given file type, while fsync reports success, as it can."""
+    """Make the disk fail during the next fsync of a file type, which still reports success, as the kernel may."""
 
     def arm(kind: FileTypeTest) -> None:
         real_fsync = os.fsync

@@ -90,12 +90,12 @@ def _run_in_parallel(
     topologies: Sequence[FaultScenario], jobs: int, repeat: int, profile: str, seed: int, *, loopback: bool
 ) -> Iterator[Series]:
     """Yield each topology's series as it finishes. The slowest topologies start first."""
-    todo = sorted(topologies, key=_longest_ms)
+    remaining_topologies = sorted(topologies, key=_longest_ms)
     running: dict[Connection, tuple[FaultScenario, BaseProcess]] = {}
     try:
-        while todo or running:
-            while todo and len(running) < jobs:
-                topology = todo.pop()
+        while remaining_topologies or running:
+            while remaining_topologies and len(running) < jobs:
+                topology = remaining_topologies.pop()
                 receiver, sender = _fork.Pipe(duplex=False)
                 arguments = (sender, os.getpid(), topology, repeat, profile, seed, loopback)
                 child: BaseProcess = _fork.Process(target=_run, args=arguments)

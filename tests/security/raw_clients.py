@@ -58,7 +58,7 @@ UNAUTHORIZED_CLIENTS: Final[Mapping[str, tuple[Prepare, set[str]]]] = {
     "unknown key": (_use_unknown_key, {"unknown_key"}),
     "revoked key": (_use_revoked_key, {"unknown_key"}),
     "key of another server": (_use_wrong_server_key, {"handshake"}),
-    "somebody's public key": (_use_stolen_public_key, {"handshake"}),
+    "stolen public key": (_use_stolen_public_key, {"handshake"}),
 }
 """Each kind of unauthorized client, with the possible reasons for its refusal. A client without CURVE may notice
 the mismatch first and disconnect ("left")."""

@@ -197,14 +197,14 @@ def test_replayed_session_is_refused(cluster: TappedCluster, recorded_client: Re
 def test_replayed_message_within_a_connection_is_processed_once(
     cluster: TappedCluster, recorded_client: RecordedClient
 ) -> None:
-    first, second = sol(new_id(), 2, 1), sol(new_id(), 1, 0)
-    assert recorded_client.ask(first)["tipo"] == "PROP"
+    first_request, second_request = sol(new_id(), 2, 1), sol(new_id(), 1, 0)
+    assert recorded_client.ask(first_request)["tipo"] == "PROP"
     http = cluster.config.server(cluster.active()).http
     duplicates, connections = _duplicates(http), recorded_client.connections
     recorded_client.change = duplicate
-    recorded_client.socket.send_multipart([b"", dump(second, MSGPACK)])
+    recorded_client.socket.send_multipart([b"", dump(second_request, MSGPACK)])
     wait_for(lambda: recorded_client.connections > connections, "the client to reconnect")
-    assert recorded_client.ask(ack(first))["tipo"] in ("PROP", "RES"), "the reply to either request"
+    assert recorded_client.ask(ack(first_request))["tipo"] in ("PROP", "RES"), "the reply to either request"
     assert _duplicates(http) == duplicates
 
 

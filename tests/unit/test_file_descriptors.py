@@ -1,4 +1,4 @@
-"""The reserve of descriptors: a process's own files are opened where connections have taken everything else."""
+"""The descriptor reserve lets a process open its own files when connections have used up all other descriptors."""
 
 from __future__ import annotations
 
@@ -21,60 +21,62 @@ from nodes.rooms.faculty import program_registry
 
 
 @pytest.fixture
-def none_left() -> Iterator[int]:
-    """No descriptor is left below the soft limit, and some are below the hard one."""
-    before = resource.getrlimit(resource.RLIMIT_NOFILE)
-    lowest = os.open(os.devnull, os.O_RDONLY)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (lowest + 1, before[1]))
+def exhausted_limit() -> Iterator[int]:
+    """Lower the soft limit so that no descriptor is free, and yield it. The hard limit is unchanged."""
+    old_limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    lowest_fd = os.open(os.devnull, os.O_RDONLY)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (lowest_fd + 1, old_limits[1]))
     try:
         with pytest.raises(OSError, match="Too many open files"):
             os.open(os.devnull, os.O_RDONLY)
-        yield lowest + 1
+        yield lowest_fd + 1
     finally:
-        resource.setrlimit(resource.RLIMIT_NOFILE, before)
-        os.close(lowest)
+        resource.setrlimit(resource.RLIMIT_NOFILE, old_limits)
+        os.close(lowest_fd)
 
 
-def test_the_register_is_saved(tmp_path: Path, none_left: int) -> None:
+def test_register_is_saved_when_descriptors_are_exhausted(tmp_path: Path, exhausted_limit: int) -> None:
     witness_state_file.save(tmp_path / "register", b"record")
-    assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] == none_left, "what was lent is given back"
+    assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] == exhausted_limit, "the soft limit must be restored"
     with pytest.raises(OSError, match="Too many open files"):
         witness_state_file.load(tmp_path / "register")
 
 
-def test_a_log_grows(tmp_path: Path, none_left: int) -> None:
+def test_log_file_grows_when_descriptors_are_exhausted(tmp_path: Path, exhausted_limit: int) -> None:
     os.mknod(tmp_path / "log")
     durable_files.preallocate(tmp_path / "log", 100)
     assert (tmp_path / "log").stat().st_size == 100
 
 
-def test_programs_and_checkpoints_are_kept_and_keys_read(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+def test_programs_checkpoints_and_keys_are_accessible_when_descriptors_are_exhausted(
+    tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
     keys = new_keys(principals.WITNESS, "2026-01-31T12:00:00Z")
     save_secret(tmp_path, keys)
-    request.getfixturevalue("none_left")
+    request.getfixturevalue("exhausted_limit")
     program_registry.save(tmp_path, "{}")
     files.append(tmp_path / "checkpoints", b"", durable=True)
     assert load_secret(tmp_path, principals.WITNESS) == keys
 
 
-def test_without_a_reserve_the_error_is_told_and_another_error_is_not_tried_twice() -> None:
-    tried: list[int] = []
+def test_with_reserve_retries_emfile_once_and_other_errors_never() -> None:
+    attempts: list[int] = []
 
-    def act(error: int) -> int:
-        tried.append(error)
+    def fail(error: int) -> int:
+        attempts.append(error)
         raise OSError(error, os.strerror(error))
 
-    for error, times in ((errno.EMFILE, 2), (errno.ENOSPC, 1)):
+    for error, expected_attempts in ((errno.EMFILE, 2), (errno.ENOSPC, 1)):
         with pytest.raises(OSError, match=os.strerror(error)):
-            file_descriptors.with_reserve(partial(act, error))
-        assert tried.count(error) == times
+            file_descriptors.with_reserve(partial(fail, error))
+        assert attempts.count(error) == expected_attempts
 
 
-def test_the_soft_limit_is_raised_to_the_hard_one_but_for_the_reserve() -> None:
-    before = resource.getrlimit(resource.RLIMIT_NOFILE)
+def test_soft_limit_is_raised_to_the_hard_limit_minus_the_reserve() -> None:
+    old_limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     try:
-        soft = file_descriptors.keep_reserve()
-        assert resource.getrlimit(resource.RLIMIT_NOFILE) == (soft, before[1])
-        assert soft + file_descriptors.RESERVED in (before[1], file_descriptors.DESCRIPTORS_MAX)
+        soft_limit = file_descriptors.keep_reserve()
+        assert resource.getrlimit(resource.RLIMIT_NOFILE) == (soft_limit, old_limits[1])
+        assert soft_limit + file_descriptors.RESERVED in (old_limits[1], file_descriptors.DESCRIPTORS_MAX)
     finally:
-        resource.setrlimit(resource.RLIMIT_NOFILE, before)
+        resource.setrlimit(resource.RLIMIT_NOFILE, old_limits)

@@ -1,4 +1,4 @@
-"""The rule for names: what looks the same is spelled the same, and what is there is seen."""
+"""The rule for names: identical-looking names have one spelling, and every character is visible."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from projections.rooms.domain.limits import TEXT_CHARS_MAX
 RULE = "must be 1 to 200 printable characters without a space at either end"
 COMPOSED = "must be composed (Unicode NFC), so that identical-looking names have the same spelling"
 RANGES = range(0x3400), range(0xA000, 0xAC10), range(0xD790, 0x20010), range(0xE0000, 0xE1000)
-EVERY = [char for codes in RANGES for char in map(chr, codes) if category(char) not in ("Cn", "Co", "Cs")]
-"""Every character that has a meaning, but for ideographs and syllables that only differ in their number."""
+ASSIGNED_CHARACTERS = [char for codes in RANGES for char in map(chr, codes) if category(char) not in ("Cn", "Co", "Cs")]
+"""All assigned characters, except the large uniform blocks of ideographs and syllables."""
 IGNORABLE = [
     (0x00AD, 0x00AD), (0x034F, 0x034F), (0x061C, 0x061C), (0x115F, 0x1160), (0x17B4, 0x17B5), (0x180B, 0x180F),
     (0x200B, 0x200F), (0x202A, 0x202E), (0x2060, 0x206F), (0x3164, 0x3164), (0xFE00, 0xFE0F), (0xFEFF, 0xFEFF),
@@ -27,7 +27,7 @@ IGNORABLE = [
     "2025-2", "Ingeniería de Sistemas", "Oto\u00f1o", "数学", "한국어", "नमस्ते", "ไทย", "x" * 200, "a  b", "é\u0323",
     "\u2615", "\U0001f3eb", "\u2801",
 ])  # fmt: skip
-def test_a_name_is_text_that_can_be_seen(text: str) -> None:
+def test_printable_text_in_any_script_is_a_valid_name(text: str) -> None:
     text = composed(text)
     assert is_name(text) and name_fault(text) is None
 
@@ -47,35 +47,35 @@ def test_a_name_is_text_that_can_be_seen(text: str) -> None:
     ("\u2615\ufe0f", f"{RULE} (U+FE0F VARIATION SELECTOR-16 is not printable)"),
     ("\U0001f9d1\u200d\U0001f3eb", f"{RULE} (U+200D ZERO WIDTH JOINER is not printable)"),
 ])  # fmt: skip
-def test_what_is_wrong_with_a_name_is_one_clear_sentence(text: str, fault: str) -> None:
+def test_invalid_name_is_refused_with_a_specific_message(text: str, fault: str) -> None:
     text = normalize("NFD", text) if text == "가" else text
     assert not is_name(text)
     assert name_fault(text) == fault
 
 
-def test_no_name_has_a_character_that_unicode_calls_ignorable() -> None:
+def test_name_with_a_default_ignorable_character_is_invalid() -> None:
     for first, last in IGNORABLE:
         for code in range(first, last + 1):
             for text in (chr(code), f"a{chr(code)}", f"a{chr(code)}b"):
                 assert not is_name(text) and name_fault(text) is not None, f"U+{code:04X}"
 
 
-def test_both_forms_of_the_rule_agree_on_every_character() -> None:
-    """The quick one takes every text below U+0300 for composed and seen: each of these characters is."""
-    for char in EVERY:
+def test_is_name_and_name_fault_agree_on_every_character() -> None:
+    """The fast path in is_name assumes that text below U+0300 is composed and visible."""
+    for char in ASSIGNED_CHARACTERS:
         for text in (char, f"a{char}", f"\u0416{char}"):
             assert is_name(text) == (name_fault(text) is None), ascii(text)
             assert not is_name(text) or (is_normalized("NFC", text) and text.isprintable()), ascii(text)
 
 
-def test_a_sentence_about_any_character_is_no_longer_than_a_reason() -> None:
-    for char in EVERY:
+def test_error_message_for_any_character_fits_in_the_reason_field() -> None:
+    for char in ASSIGNED_CHARACTERS:
         for text in (char, f"a{char}"):
             assert is_name(text) or len(bad_name_reason("transaction_id", text)) <= TEXT_CHARS_MAX, ascii(text)
 
 
-def test_what_is_typed_decomposed_is_what_is_typed_composed() -> None:
-    for char in EVERY:
+def test_composed_restores_every_decomposed_character() -> None:
+    for char in ASSIGNED_CHARACTERS:
         if is_name(char):
             assert composed(normalize("NFD", char)) == char
-    assert composed("\u2615\ufe0f") == "\u2615\ufe0f", "nothing is taken away: it is refused"
+    assert composed("\u2615\ufe0f") == "\u2615\ufe0f", "an invalid character is kept, so that it is refused"

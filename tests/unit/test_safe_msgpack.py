@@ -1,4 +1,4 @@
-"""What others wrote is believed only as far as it is there."""
+"""Untrusted msgpack is decoded only if it is complete, without trusting its length headers."""
 
 from __future__ import annotations
 
@@ -20,27 +20,27 @@ FRAME_BYTES = 64 << 10
 
 
 @given(PLAIN)
-def test_a_whole_value_is_read(value: object) -> None:
+def test_complete_value_is_decoded(value: object) -> None:
     packed = msgpack.packb(value)
     check_whole(packed)
     assert unpack_whole(packed) == value
 
 
 @given(PLAIN, st.data())
-def test_half_a_value_or_more_than_one_is_not(value: object, data: st.DataObject) -> None:
+def test_truncated_value_or_trailing_bytes_are_rejected(value: object, data: st.DataObject) -> None:
     packed = msgpack.packb(value)
-    kept = data.draw(st.integers(0, len(packed) - 1))
-    for spoilt in (packed[:kept], packed + packed):
+    prefix_length = data.draw(st.integers(0, len(packed) - 1))
+    for invalid_data in (packed[:prefix_length], packed + packed):
         with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
-            unpack_whole(spoilt)
+            unpack_whole(invalid_data)
 
 
 @pytest.mark.parametrize("header", [b"\xdd", b"\xdf", b"\xdb", b"\xc6", b"\xc9"], ids=bytes.hex)
 @pytest.mark.parametrize("times", [1, 10, 1_000])
-def test_a_promise_costs_nothing(header: bytes, times: int) -> None:
-    """A frame of nothing but headers, each of which promises as much as the frame has bytes."""
-    nest = (header + (FRAME_BYTES // 3).to_bytes(4, "big")) * times
-    frame = nest + b"\xc0" * (FRAME_BYTES - len(nest))
+def test_oversized_length_headers_allocate_little_memory(header: bytes, times: int) -> None:
+    """The frame starts with nested headers, each of which declares a length of a third of the frame."""
+    headers = (header + (FRAME_BYTES // 3).to_bytes(4, "big")) * times
+    frame = headers + b"\xc0" * (FRAME_BYTES - len(headers))
     tracemalloc.start()
     try:
         with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
@@ -51,7 +51,7 @@ def test_a_promise_costs_nothing(header: bytes, times: int) -> None:
 
 
 @given(st.binary(max_size=40))
-def test_any_bytes_are_read_or_refused(data: bytes) -> None:
+def test_arbitrary_bytes_are_decoded_or_raise_value_error(data: bytes) -> None:
     try:
         unpack_whole(data)
     except ValueError:

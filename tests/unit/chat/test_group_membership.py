@@ -1,4 +1,4 @@
-"""Groups and users: what is refused, what is no news, and that every user always is in a group."""
+"""The group registry: refused requests, idempotent requests, and the rule that every user is in a group."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ from projections.chat.group_membership import (
     RegistryCommand,
     Request,
 )
-from tests.unit.chat.founded import batch_of
+from tests.unit.chat.group_log import batch_of
 
 
-def do(machine: GroupRegistry, request: Request) -> RegistryAnswer:
-    """Decide a request, and record what it causes."""
+def execute(machine: GroupRegistry, request: Request) -> RegistryAnswer:
+    """Decide a request, apply its events and return the answer."""
     decision = machine.decide(RegistryCommand("operator:local", request), 0)
     if isinstance(decision, Accepted):
         for event in decision.events:
             machine.evolve(event, 1, 0)
-    outcome = decision.answer
-    assert isinstance(outcome, RegistryAnswer)
-    return outcome
+    answer = decision.answer
+    assert isinstance(answer, RegistryAnswer)
+    return answer
 
 
 @pytest.fixture
@@ -44,7 +44,7 @@ def two_groups() -> GroupRegistry:
     """`ana` is in `one`; `two` is empty."""
     machine = GroupRegistry()
     for request in (CreateGroup("one"), CreateGroup("two"), CreateUser("ana", ("one",))):
-        assert do(machine, request).code == "OK"
+        assert execute(machine, request).code == "OK"
     return machine
 
 
@@ -60,7 +60,9 @@ def two_groups() -> GroupRegistry:
         (Join("ana", "three"), "UNKNOWN_GROUP"),
     ],
 )
-def test_an_error_waits_for_the_commit(two_groups: GroupRegistry, request_: Request, code: str) -> None:
+def test_invalid_request_gets_an_error_that_waits_for_the_commit(
+    two_groups: GroupRegistry, request_: Request, code: str
+) -> None:
     decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)
     assert isinstance(decision, ReadResult)
     assert decision.answer.code == code
@@ -72,26 +74,28 @@ def test_an_error_waits_for_the_commit(two_groups: GroupRegistry, request_: Requ
     [CreateGroup("one"), DestroyGroup("three"), CreateUser("ana", ("one",)), DestroyUser("luis"), Join("ana", "one"),
      Leave("ana", "two")],
 )  # fmt: skip
-def test_what_is_so_already_is_ok_and_no_event(two_groups: GroupRegistry, request_: Request) -> None:
+def test_request_that_changes_nothing_succeeds_without_an_event(two_groups: GroupRegistry, request_: Request) -> None:
     assert two_groups.decide(RegistryCommand("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
 
 
-def test_a_lock_service_has_one_epoch_however_often_it_asks() -> None:
+def test_repeated_begin_epoch_from_one_process_returns_the_same_epoch() -> None:
     machine = GroupRegistry()
-    assert [do(machine, BeginEpoch(life)).epoch for life in ("a", "a", "b", "a", "b")] == [1, 1, 2, 1, 2]
-    assert do(machine, Confirm()).epoch == 2
+    assert [execute(machine, BeginEpoch(run_id)).epoch for run_id in ("a", "a", "b", "a", "b")] == [1, 1, 2, 1, 2]
+    assert execute(machine, Confirm()).epoch == 2
 
 
-def test_bounds(two_groups: GroupRegistry, monkeypatch: pytest.MonkeyPatch) -> None:
-    for bound in ("GROUPS_MAX", "USERS_MAX", "GROUPS_OF_USER_MAX"):
-        monkeypatch.setattr(group_membership, bound, 1)
+def test_requests_beyond_the_group_and_user_limits_are_refused_as_full(
+    two_groups: GroupRegistry, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for limit_name in ("GROUPS_MAX", "USERS_MAX", "GROUPS_OF_USER_MAX"):
+        monkeypatch.setattr(group_membership, limit_name, 1)
     for request in (CreateGroup("three"), CreateUser("luis", ("one",)), Join("ana", "two")):
-        assert do(two_groups, request).code == "FULL"
+        assert execute(two_groups, request).code == "FULL"
 
 
-def random_request(drawn: random.Random) -> Request:
-    group, user = f"group {drawn.randrange(8)}", f"user-{drawn.randrange(8)}"
-    kind = drawn.choice([CreateGroup, CreateGroup, DestroyGroup, CreateUser, DestroyUser, Join, Leave])
+def random_request(rng: random.Random) -> Request:
+    group, user = f"group {rng.randrange(8)}", f"user-{rng.randrange(8)}"
+    kind = rng.choice([CreateGroup, CreateGroup, DestroyGroup, CreateUser, DestroyUser, Join, Leave])
     if kind in (CreateGroup, DestroyGroup):
         return kind(group)
     if kind is CreateUser:
@@ -99,12 +103,12 @@ def random_request(drawn: random.Random) -> Request:
     return DestroyUser(user) if kind is DestroyUser else kind(user, group)
 
 
-def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
-    """The hub follows the log; the checker, written apart, finds every user in a group."""
-    drawn, machine, hub = random.Random(17), GroupRegistry(), SubscriptionHub[str]()
+def test_hub_topics_match_the_groups_after_random_requests() -> None:
+    """The independent log checker must also find every user in a group."""
+    rng, machine, hub = random.Random(17), GroupRegistry(), SubscriptionHub[str]()
     batches = []
     for _ in range(1_000):
-        decision = machine.decide(RegistryCommand("operator:local", random_request(drawn)), 0)
+        decision = machine.decide(RegistryCommand("operator:local", random_request(rng)), 0)
         if not isinstance(decision, Accepted):
             continue
         records = [event.body for event in decision.events]
@@ -118,7 +122,7 @@ def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("records", "sentence"),
+    ("records", "message"),
     [
         ([GroupCreated("one"), GroupCreated("one")], "group 'one' was created twice"),
         ([UserCreated("ana", ("one",))], "there is no group 'one'"),
@@ -128,5 +132,5 @@ def test_topics_are_groups_whatever_is_created_and_destroyed() -> None:
         ([EpochBegun(1, "a"), EpochBegun(3, "b")], "lock service epoch 3 does not directly follow epoch 1"),
     ],
 )
-def test_the_checker_finds_what_may_not_be(records: list[Record], sentence: str) -> None:
-    assert [one.sentence for one in check_registry([batch_of(records)])] == [sentence]
+def test_checker_reports_each_kind_of_invalid_log(records: list[Record], message: str) -> None:
+    assert [violation.sentence for violation in check_registry([batch_of(records)])] == [message]

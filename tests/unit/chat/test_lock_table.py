@@ -1,4 +1,4 @@
-"""One writer a group, in order, for as long as he says so; and never two lock services at a time."""
+"""Group locks: one writer per group, granted in order as leases, and never by two lock services at once."""
 
 from __future__ import annotations
 
@@ -8,62 +8,62 @@ from nodes.keys.principals import Principal
 ANA, LUIS, EVA = (Principal("user", name) for name in ("ana", "luis", "eva"))
 
 
-def service(epoch: int = 1, now_us: int = 0) -> LockTable[str]:
-    """One that has its epoch and was confirmed."""
+def lock_service(epoch: int = 1, now_us: int = 0) -> LockTable[str]:
+    """Return a lock table whose epoch has begun and is confirmed."""
     locks: LockTable[str] = LockTable()
     locks.begin(epoch, now_us)
     locks.confirm(now_us)
     return locks
 
 
-def wish(
-    locks: LockTable[str], who: Principal, group: str = "one", doing: str = "1", now_us: int = 0
+def request_lock(
+    locks: LockTable[str], principal: Principal, group: str = "one", operation_id: str = "1", now_us: int = 0
 ) -> list[LockAnswer]:
-    told = locks.lock(group, who, doing, who.name, now_us)
-    return [*locks.tick(now_us)] if told is None else [told]
+    answer = locks.lock(group, principal, operation_id, principal.name, now_us)
+    return [*locks.tick(now_us)] if answer is None else [answer]
 
 
-def test_who_waits_is_served_in_order() -> None:
-    locks = service()
-    [first] = wish(locks, ANA)
-    assert first == ("ana", "OK", EPOCH_NUMBERS + 1)
-    assert wish(locks, LUIS) == wish(locks, EVA) == []
-    locks.unlock("one", ANA, first.number)
+def test_waiting_writers_are_granted_the_lock_in_order() -> None:
+    locks = lock_service()
+    [first_grant] = request_lock(locks, ANA)
+    assert first_grant == ("ana", "OK", EPOCH_NUMBERS + 1)
+    assert request_lock(locks, LUIS) == request_lock(locks, EVA) == []
+    locks.unlock("one", ANA, first_grant.number)
     assert [*locks.tick(1)] == [("luis", "OK", EPOCH_NUMBERS + 2)]
     assert [*locks.tick(WAIT_US)] == [("eva", "BUSY", 0)]
     assert (locks.given, locks.refused) == (2, 1)
 
 
-def test_asked_again_for_the_same_it_gives_the_same_number() -> None:
-    locks = service()
-    assert wish(locks, ANA) == wish(locks, ANA)
-    assert wish(locks, LUIS) == wish(locks, LUIS) == []
+def test_repeated_lock_request_gets_the_same_answer() -> None:
+    locks = lock_service()
+    assert request_lock(locks, ANA) == request_lock(locks, ANA)
+    assert request_lock(locks, LUIS) == request_lock(locks, LUIS) == []
 
 
-def test_a_writer_has_one_lock_at_a_time() -> None:
-    locks = service()
-    [first] = wish(locks, ANA)
-    assert wish(locks, ANA, "two", "2") == []
-    locks.unlock("one", ANA, first.number)
-    assert [told.code for told in locks.tick(1)] == ["OK"]
+def test_writer_holds_only_one_lock_at_a_time() -> None:
+    locks = lock_service()
+    [first_grant] = request_lock(locks, ANA)
+    assert request_lock(locks, ANA, "two", "2") == []
+    locks.unlock("one", ANA, first_grant.number)
+    assert [answer.code for answer in locks.tick(1)] == ["OK"]
 
 
-def test_a_lock_is_a_lease() -> None:
-    locks = service()
-    [first] = wish(locks, ANA)
-    assert locks.hold("one", ANA, first.number, LEASE_US - 1) == "OK"
-    assert locks.hold("one", LUIS, first.number, LEASE_US - 1) == "LOST"
-    assert locks.hold("one", ANA, first.number, 2 * LEASE_US) == "LOST"
+def test_lock_can_be_renewed_only_by_its_holder_before_it_expires() -> None:
+    locks = lock_service()
+    [first_grant] = request_lock(locks, ANA)
+    assert locks.hold("one", ANA, first_grant.number, LEASE_US - 1) == "OK"
+    assert locks.hold("one", LUIS, first_grant.number, LEASE_US - 1) == "LOST"
+    assert locks.hold("one", ANA, first_grant.number, 2 * LEASE_US) == "LOST"
 
 
-def test_two_services_never_give_at_the_same_time() -> None:
-    """The old one was confirmed last just before the new one's epoch was logged, and gives as long as it may."""
-    old, new = service(), service(2, now_us=1)
+def test_old_and_new_lock_services_never_grant_at_the_same_time() -> None:
+    """Worst case: the old service was confirmed just before the new epoch, and grants a lock as late as it may."""
+    old_service, new_service = lock_service(), lock_service(2, now_us=1)
     last_us = CONFIRMED_US - 1
-    [given] = wish(old, ANA, now_us=last_us)
-    assert given.code == "OK"
-    assert wish(old, LUIS, "two", now_us=CONFIRMED_US) == []
-    new.confirm(last_us + LEASE_US)
-    assert wish(new, LUIS, now_us=last_us + LEASE_US) == [], "the old lock may still be held"
-    new.confirm(SUCCESSION_US + 1)
-    assert [told.number for told in new.tick(SUCCESSION_US + 1)] == [2 * EPOCH_NUMBERS + 1]
+    [grant] = request_lock(old_service, ANA, now_us=last_us)
+    assert grant.code == "OK"
+    assert request_lock(old_service, LUIS, "two", now_us=CONFIRMED_US) == []
+    new_service.confirm(last_us + LEASE_US)
+    assert request_lock(new_service, LUIS, now_us=last_us + LEASE_US) == [], "the old lock may still be held"
+    new_service.confirm(SUCCESSION_US + 1)
+    assert [answer.number for answer in new_service.tick(SUCCESSION_US + 1)] == [2 * EPOCH_NUMBERS + 1]

@@ -1,4 +1,4 @@
-"""A store's file: what it takes, what it gives, and that what was stored opens."""
+"""A message store's SQLite database: adding, paging, copying, and opening files from earlier releases."""
 
 from __future__ import annotations
 
@@ -20,44 +20,44 @@ HELLO = MessageRecord("Biología", 1, "user:ana", "¡Hola! 👩‍🏫", 1_766_0
 
 
 @pytest.fixture
-def file(tmp_path: Path) -> Iterator[MessageDatabase]:
+def database(tmp_path: Path) -> Iterator[MessageDatabase]:
     with closing(MessageDatabase(tmp_path, "chat")) as database:
         yield database
 
 
-def test_a_message_is_kept_once_and_never_changed(file: MessageDatabase) -> None:
-    other = HELLO._replace(text="Adiós")
-    added = file.do([lambda it: it.add(HELLO), lambda it: it.add(HELLO), lambda it: it.add(other)])
-    assert added == ["OK", "OK", "CONFLICT"]
-    assert file.of_group("Biología", 0).records == [HELLO]
-    assert file.messages == 1
+def test_duplicate_message_is_stored_once_and_a_conflicting_one_is_refused(database: MessageDatabase) -> None:
+    conflicting = HELLO._replace(text="Adiós")
+    codes = database.do([lambda db: db.add(HELLO), lambda db: db.add(HELLO), lambda db: db.add(conflicting)])
+    assert codes == ["OK", "OK", "CONFLICT"]
+    assert database.of_group("Biología", 0).records == [HELLO]
+    assert database.messages == 1
 
 
-def test_pages_are_bounded_and_go_on_where_they_ended(file: MessageDatabase, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paging_returns_all_messages_in_order(database: MessageDatabase, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 100)
     records = [HELLO._replace(number=number) for number in range(1, 9)]
-    file.do([lambda it, one=one: it.add(one) for one in records])
-    found: list[MessageRecord] = []
-    page = file.of_group("Biología", 0)
+    database.do([lambda db, record=record: db.add(record) for record in records])
+    paged_records: list[MessageRecord] = []
+    page = database.of_group("Biología", 0)
     while not page.is_all:
-        found += page.records
-        page = file.of_group("Biología", page.last)
-    assert [*found, *page.records] == records
+        paged_records += page.records
+        page = database.of_group("Biología", page.last)
+    assert [*paged_records, *page.records] == records
 
 
-def test_what_another_store_has_is_copied_once(file: MessageDatabase, tmp_path: Path) -> None:
-    other = MessageDatabase(tmp_path / "..", "chat")
-    other.do([lambda it: it.add(HELLO)])
-    page = other.arrived(0)
-    other.close()
+def test_copying_from_another_store_is_idempotent(database: MessageDatabase, tmp_path: Path) -> None:
+    source = MessageDatabase(tmp_path / "..", "chat")
+    source.do([lambda db: db.add(HELLO)])
+    page = source.arrived(0)
+    source.close()
     for _ in range(2):
-        file.do([lambda it: it.copy("store:2", other.file, page.records, page.last)])
-    assert file.arrived(0).records == [HELLO]
-    assert file.copied("store:2") == (other.file, page.last)
+        database.do([lambda db: db.copy("store:2", source.file, page.records, page.last)])
+    assert database.arrived(0).records == [HELLO]
+    assert database.copied("store:2") == (source.file, page.last)
 
 
-def test_another_clusters_file_is_refused(file: MessageDatabase, tmp_path: Path) -> None:
-    file.close()
+def test_another_clusters_file_is_refused(database: MessageDatabase, tmp_path: Path) -> None:
+    database.close()
     with pytest.raises(StoreFailed, match="belongs to cluster 'chat', not to 'other'"):
         MessageDatabase(tmp_path, "other")
 
@@ -82,25 +82,27 @@ def test_a_refused_database_is_closed(tmp_path: Path, monkeypatch: pytest.Monkey
         connections[0].cursor()
 
 
-def test_a_damaged_file_says_what_to_do(file: MessageDatabase, tmp_path: Path) -> None:
-    file.close()
+def test_error_for_a_damaged_database_suggests_refilling_it(database: MessageDatabase, tmp_path: Path) -> None:
+    database.close()
     (tmp_path / FILE).write_bytes(b"no database" * 500)
     with pytest.raises(StoreFailed, match="refill it from the other stores"):
         MessageDatabase(tmp_path, "chat")
 
 
-def test_what_format_1_stored_opens(tmp_path: Path) -> None:
+def test_stored_sample_of_format_1_opens(tmp_path: Path) -> None:
     (tmp_path / FILE).write_bytes(lzma.decompress(SAMPLE.read_bytes()))
-    with closing(MessageDatabase(tmp_path, "chat")) as file:
-        assert file.of_group("Biología", 0).records == [HELLO]
-        assert file.messages == 1
+    with closing(MessageDatabase(tmp_path, "chat")) as database:
+        assert database.of_group("Biología", 0).records == [HELLO]
+        assert database.messages == 1
 
 
-def test_a_new_manager_is_told_the_last_numbers_that_fit_an_answer(
-    file: MessageDatabase, monkeypatch: pytest.MonkeyPatch
+def test_recent_numbers_keeps_the_newest_that_fit_in_a_page(
+    database: MessageDatabase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     groups = ["Biología", "Física", "Biología", "Química"]
-    file.do([lambda it, one=one: it.add(HELLO._replace(group=one[1], number=one[0])) for one in enumerate(groups)])
-    assert file.recent_numbers() == {"Química": [3], "Biología": [2, 0], "Física": [1]}
+    database.do(
+        [lambda db, pair=pair: db.add(HELLO._replace(group=pair[1], number=pair[0])) for pair in enumerate(groups)]
+    )
+    assert database.recent_numbers() == {"Química": [3], "Biología": [2, 0], "Física": [1]}
     monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 20)
-    assert file.recent_numbers() == {"Química": [3], "Biología": [2]}
+    assert database.recent_numbers() == {"Química": [3], "Biología": [2]}

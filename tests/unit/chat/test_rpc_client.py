@@ -1,4 +1,4 @@
-"""Asking the chat's services while they move."""
+"""The RPC client's behavior when a chat service changes its endpoint."""
 
 from __future__ import annotations
 
@@ -10,14 +10,16 @@ from nodes.transport.curve import OPEN
 from nodes.transport.sockets import request_dealer
 
 
-def test_who_waits_for_a_service_that_moves_is_free_to_ask_it_there() -> None:
+def test_closing_a_connection_ends_a_pending_call_with_an_empty_reply() -> None:
     async def scenario() -> None:
         with open_sockets() as sockets:
-            nobody = _ServiceEndpoint(BINDER, "tcp://127.0.0.1:1")
-            connection = _Connection(nobody, request_dealer(sockets, nobody.endpoint, BINDER, OPEN), None)
-            asking = asyncio.create_task(connection.ask(b"", "1"))
+            unreachable_service = _ServiceEndpoint(BINDER, "tcp://127.0.0.1:1")
+            connection = _Connection(
+                unreachable_service, request_dealer(sockets, unreachable_service.endpoint, BINDER, OPEN), None
+            )
+            pending_call = asyncio.create_task(connection.ask(b"", "1"))
             await asyncio.sleep(0)
             connection.close()
-            assert await asking == {}
+            assert await pending_call == {}
 
     asyncio.run(scenario())

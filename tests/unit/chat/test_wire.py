@@ -1,4 +1,4 @@
-"""What may be said in a chat."""
+"""Validation and decoding of chat messages."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from nodes.transport.encoding import Encoding
 
 
 @pytest.mark.parametrize("text", ["hola", "👩‍🏫 ❤️", "dos\nlíneas\t1", "سلام می‌کنم", "x" * 2_000])
-def test_what_people_write_is_taken(text: str) -> None:
+def test_ordinary_message_text_is_accepted(text: str) -> None:
     assert text_fault(text) is None
 
 
 @pytest.mark.parametrize("text", ["", " \n", "x" * 2_001, "a\0b", "a\x1b[2J", "a\u202eb", "a\ud83d"])
-def test_what_cannot_be_shown_is_not(text: str) -> None:
+def test_blank_overlong_or_unprintable_text_is_rejected(text: str) -> None:
     assert text_fault(text)
 
 
 @pytest.mark.parametrize("encode", [msgpack.packb, lambda message: json.dumps(message).encode()])
-def test_both_encodings_say_the_same(encode: object) -> None:
+def test_json_and_msgpack_decode_to_the_same_request(encode: object) -> None:
     message = {"tipo": "PUBLISH", "transaction_id": "1", "group": "Biología", "number": 5, "text": "hola", "more": None}
-    heard = hear(encode(message))  # type: ignore[operator]
-    assert (heard.transaction_id, heard.request) == ("1", Publish("Biología", 5, "hola"))
+    decoded = hear(encode(message))  # type: ignore[operator]
+    assert (decoded.transaction_id, decoded.request) == ("1", Publish("Biología", 5, "hola"))
 
 
-def test_a_question_is_heard_as_it_was_asked() -> None:
+def test_request_round_trips_through_its_encoding() -> None:
     assert hear(question(Register("tcp://h:1", 3), "7")) == ("7", Encoding.MSGPACK, Register("tcp://h:1", 3), "")
 
 
@@ -43,15 +43,15 @@ def test_a_question_is_heard_as_it_was_asked() -> None:
         ({"tipo": "SOL"}, "tipo must be a chat request type"),
     ],
 )
-def test_a_wrong_message_is_answered_with_its_fault(message: dict[str, object], fault: str) -> None:
-    heard = hear(json.dumps({"transaction_id": "1", **message}).encode())
-    assert (heard.transaction_id, heard.request, heard.fault) == ("1", None, fault)
+def test_invalid_request_is_decoded_with_its_error_message(message: dict[str, object], fault: str) -> None:
+    decoded = hear(json.dumps({"transaction_id": "1", **message}).encode())
+    assert (decoded.transaction_id, decoded.request, decoded.fault) == ("1", None, fault)
 
 
 @pytest.mark.parametrize("payload", [b"", b"\xc1", b"[]", b"{", b'{"tipo":"LOGIN"}', b'{"a":1,"a":1}'])
-def test_garbage_is_no_request(payload: bytes) -> None:
+def test_malformed_payload_decodes_to_no_request(payload: bytes) -> None:
     assert hear(payload).request is None
 
 
-def test_verbs_are_called_as_their_types() -> None:
+def test_verb_names_are_derived_from_request_type_names() -> None:
     assert {"CREATE_GROUP", "LOGIN", "SHOW_USER"} <= VERBS.keys()

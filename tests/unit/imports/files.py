@@ -1,4 +1,4 @@
-"""Small files in the shapes in which people keep lists."""
+"""Build small XLSX and ODS files for import tests."""
 
 from __future__ import annotations
 
@@ -13,14 +13,13 @@ from xlsxwriter import Workbook
 def workbook(
     *sheets: Sequence[Sequence[object]], names: str = "", change: Callable[[Any, Any], object] | None = None
 ) -> bytes:
-    """An XLSX file; `names` are those of its sheets, with commas between, and `change` gets the workbook and its first
-    sheet before it is saved."""
+    """Return an XLSX file. `names` are comma-separated sheet names; `change(book, first_sheet)` runs before saving."""
     file = BytesIO()
     book = Workbook(file)
     for number, rows in enumerate(sheets, 1):
         sheet = book.add_worksheet(names.split(",")[number - 1] if names else f"Hoja{number}")
-        for place, row in enumerate(rows):
-            sheet.write_row(place, 0, row)
+        for row_index, row in enumerate(rows):
+            sheet.write_row(row_index, 0, row)
     if change is not None:
         change(book, book.worksheets()[0])
     book.close()
@@ -28,9 +27,8 @@ def workbook(
 
 
 def open_document(*rows: Sequence[str]) -> bytes:
-    """An ODS file with one sheet. A cell such as `A|3` is merged over three rows, and `=` is a formula that no
-    spreadsheet has calculated."""
-    names = "".join(
+    """Return an ODS file with one sheet. The cell `A|3` is merged over three rows; `=` is an uncalculated formula."""
+    namespaces = "".join(
         f' xmlns:{name}="urn:oasis:names:tc:opendocument:xmlns:{name}:1.0"' for name in ("office", "table", "text")
     )
     body = "".join(f"<table:table-row>{''.join(map(_open_document_cell, row))}</table:table-row>" for row in rows)
@@ -41,7 +39,7 @@ def open_document(*rows: Sequence[str]) -> bytes:
         book.writestr("META-INF/manifest.xml", "<manifest/>")
         book.writestr(
             "content.xml",
-            f"<office:document-content{names}><office:body><office:spreadsheet>{sheet}</office:spreadsheet>"
+            f"<office:document-content{namespaces}><office:body><office:spreadsheet>{sheet}</office:spreadsheet>"
             "</office:body></office:document-content>",
         )
     return file.getvalue()
@@ -53,5 +51,5 @@ def _open_document_cell(cell: str) -> str:
     if cell == "=":
         return '<table:table-cell table:formula="of:=1+1"/>'
     text, _, rows = cell.partition("|")
-    merged = f' table:number-rows-spanned="{rows}"' if rows else ""
-    return f'<table:table-cell office:value-type="string"{merged}><text:p>{text}</text:p></table:table-cell>'
+    span_attribute = f' table:number-rows-spanned="{rows}"' if rows else ""
+    return f'<table:table-cell office:value-type="string"{span_attribute}><text:p>{text}</text:p></table:table-cell>'

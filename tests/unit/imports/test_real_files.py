@@ -1,5 +1,7 @@
-"""Lists of real universities, whose licenses keep them out of this repository: ROOM_LISTS names the folder that has
-them, in `lists/` and `registrar/`."""
+"""Import real universities' room lists, which their licenses keep out of this repository.
+
+ROOM_LISTS names the folder that contains them, in `lists/` and `registrar/`.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,7 @@ pytestmark = pytest.mark.skipif(not FOLDER.is_dir(), reason="ROOM_LISTS names no
 
 
 @pytest.mark.parametrize(
-    ("name", "columns", "rooms", "labs", "joined"),
+    ("name", "columns", "rooms", "labs", "combined_rooms"),
     [
         ("lists/03-uniandes-salones.csv", None, 12, 0, 0),
         ("lists/05-ull-classrooms.csv", None, 43, 19, 0),
@@ -30,12 +32,18 @@ pytestmark = pytest.mark.skipif(not FOLDER.is_dir(), reason="ROOM_LISTS names no
         ("registrar/13-*.csv", None, 3, 0, 1),
     ],
 )
-def test_a_list_loads(name: str, columns: str | None, rooms: int, labs: int, joined: int) -> None:
+def test_real_room_list_loads_with_the_expected_counts(
+    name: str, columns: str | None, rooms: int, labs: int, combined_rooms: int
+) -> None:
     [path] = FOLDER.glob(name)
-    found = read_rooms(path.read_bytes(), columns=columns)
-    assert found.catalog is not None
-    kinds = [room.kind for room in found.rooms]
-    assert (len(kinds), kinds.count("lab"), sum(bool(room.parts) for room in found.rooms)) == (rooms, labs, joined)
+    result = read_rooms(path.read_bytes(), columns=columns)
+    assert result.catalog is not None
+    kinds = [room.kind for room in result.rooms]
+    assert (len(kinds), kinds.count("lab"), sum(bool(room.parts) for room in result.rooms)) == (
+        rooms,
+        labs,
+        combined_rooms,
+    )
 
 
 @pytest.mark.parametrize(
@@ -46,14 +54,17 @@ def test_a_list_loads(name: str, columns: str | None, rooms: int, labs: int, joi
         ("lists/14-*.csv", "no_header"), ("registrar/14-*.csv", "no_header"),
     ],
 )  # fmt: skip
-def test_the_cause_is_named(name: str, code: str) -> None:
+def test_unusable_real_file_is_rejected_with_the_expected_code(name: str, code: str) -> None:
     [path] = FOLDER.glob(name)
-    with pytest.raises(InvalidImportFile) as invalid:
+    with pytest.raises(InvalidImportFile) as raised:
         read_rooms(path.read_bytes())
-    assert invalid.value.diagnostic.code == code
+    assert raised.value.diagnostic.code == code
 
 
-def test_rooms_that_contradict_themselves_are_named_with_their_lines() -> None:
+def test_contradictory_rooms_are_reported_with_their_line_numbers() -> None:
     [path] = FOLDER.glob("lists/01-*.csv")
     problems = read_rooms(path.read_bytes(), columns="room,type,seats,accesible").problems
-    assert [(one.about, one.lines) for one in problems] == [(("'01402'",), (1, 7, 8)), (("'18600'",), (14, 15))]
+    assert [(problem.about, problem.lines) for problem in problems] == [
+        (("'01402'",), (1, 7, 8)),
+        (("'18600'",), (14, 15)),
+    ]

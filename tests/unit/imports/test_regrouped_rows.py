@@ -14,24 +14,26 @@ from tests.unit.rooms.driver import Driver
 TERM, FACULTIES = "2025-2", {1: "Science"}
 
 
-def superseded(before, after):
+def superseded(first_csv, second_csv):
     """Import the first file, and return how many allocations each request of the second one would replace."""
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    old, new = (read_requests(text.encode(), TERM, FACULTIES, faculty_id=1).requests for text in (before, after))
-    for one in old:
-        driver.do(Reserve(one.transaction_id, 1, "Science", 1, one.program, TERM, 1, 0, fit=one.fit))
-        driver.do(Answer(one.transaction_id, 1, accept=True))
+    old_requests, new_requests = (
+        read_requests(text.encode(), TERM, FACULTIES, faculty_id=1).requests for text in (first_csv, second_csv)
+    )
+    for request in old_requests:
+        driver.do(Reserve(request.transaction_id, 1, "Science", 1, request.program, TERM, 1, 0, fit=request.fit))
+        driver.do(Answer(request.transaction_id, 1, accept=True))
     preview = ImportPreview(driver.machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
-    return [len(row.former) for row in preview.trials(new, TERM)]
+    return [len(row.former) for row in preview.trials(new_requests, TERM)]
 
 
-def test_courses_that_were_merged_already_have_a_room():
+def test_reimport_supersedes_courses_that_were_merged_before():
     text = "Subj,{},Sec,Hours\nBIOL,1400,A,Mo 8-10\nBIOL,2300,A,Tu 8-10\n"
     assert superseded(text.format("Unknown"), text.format("#")) == [1, 1]
 
 
-def test_rows_that_are_now_one_section_already_have_rooms():
+def test_reimport_supersedes_rows_that_are_now_one_section():
     text = "Course,{},Hours\nArt,7,Mo 8-10\nArt,7,Tu 8-10\n"
     assert superseded(text.format("Unknown"), text.format("CRN")) == [2]
 
@@ -41,6 +43,6 @@ def test_rows_that_are_now_one_section_already_have_rooms():
     ["Law 2,A,30,Mo We 8-10", "Art 2,B,30,Mo We 8-10", "Art 2,A,20,Mo We 8-10", "Art 2,A,30,Mo 8-10",
      "Art 2,A,30,Mo We 8-10\nArt,B,30,Fr 8-10"],
 )  # fmt: skip
-def test_another_course_keeps_its_room(row):
+def test_reimport_of_a_different_course_supersedes_nothing(row):
     header = "Course,Sec,Students,Hours\n"
     assert not any(superseded(header + "Art,A,30,Mo We 8-10", header + row))

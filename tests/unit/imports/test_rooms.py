@@ -1,4 +1,4 @@
-"""Lists of rooms as universities have them."""
+"""Importing room lists in the formats that universities use."""
 
 from __future__ import annotations
 
@@ -35,17 +35,17 @@ def read(rows: str, **options: Any) -> RoomImport:
     return read_rooms(rows.encode(), **options)
 
 
-def codes(found: RoomImport) -> tuple[list[str], list[str]]:
-    return [one.code for one in found.notes], [one.code for one in found.problems]
+def codes(result: RoomImport) -> tuple[list[str], list[str]]:
+    return [remark.code for remark in result.notes], [remark.code for remark in result.problems]
 
 
 @pytest.mark.parametrize(
     ("separator", "encoding"), [*product([",", ";", "\t"], ["utf-8", "utf-8-sig", "utf-16", "cp1252"])]
 )
 def test_separator_and_encoding_are_recognised(separator: str, encoding: str) -> None:
-    found = read_rooms(text(ROWS, separator).encode(encoding))
-    assert found.rooms == ROOMS
-    assert ("encoding" in codes(found)[0]) == (encoding == "cp1252")
+    result = read_rooms(text(ROWS, separator).encode(encoding))
+    assert result.rooms == ROOMS
+    assert ("encoding" in codes(result)[0]) == (encoding == "cp1252")
 
 
 @pytest.mark.parametrize(
@@ -56,7 +56,7 @@ def test_separator_and_encoding_are_recognised(separator: str, encoding: str) ->
         ("Αίθουσα 1", "cp1253"), ("Аудитория 5", "cp1251"), ("教室101", "gb18030"), ("講義室", "cp932"),
     ],
 )  # fmt: skip
-def test_a_code_page_that_is_not_western_is_a_problem(names: str, code_page: str) -> None:
+def test_non_western_code_page_is_rejected(names: str, code_page: str) -> None:
     rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
     message = r"^line 2: the encoding is neither UTF-8 nor .*: save the file as XLSX or as CSV UTF-8"
     with pytest.raises(InvalidImportFile, match=message):
@@ -73,8 +73,8 @@ def test_a_code_page_that_is_not_western_is_a_problem(names: str, code_page: str
 )  # fmt: skip
 def test_western_names_are_read_from_windows_1252(names: str) -> None:
     rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
-    found = read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode("cp1252"))
-    assert [room.id for room in found.rooms] == names.split(",")
+    result = read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode("cp1252"))
+    assert [room.id for room in result.rooms] == names.split(",")
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_western_names_are_read_from_windows_1252(names: str) -> None:
      "Salle,Catégorie,Bâtiment,Nombre de places", "Aula,Tipologia,Edificio,N. posti",
      "Espai,Tipus,Edifici,Núm. de places"],
 )  # fmt: skip
-def test_headers_of_seven_languages_are_known(header: str) -> None:
+def test_headers_in_seven_languages_are_recognized(header: str) -> None:
     assert read(f"{header}\n{text(ROWS[1:])}").rooms == ROOMS
 
 
@@ -100,38 +100,38 @@ def test_headers_of_seven_languages_are_known(header: str) -> None:
     ],
     ids=["Polish", "Turkish", "Greek", "Chinese", "Dutch", "Lithuanian"],
 )  # fmt: skip
-def test_an_unknown_header_is_no_room(header: str, rooms: str, columns: str, names: str) -> None:
-    with pytest.raises(InvalidImportFile, match="is not a recognized header") as invalid:
+def test_unrecognized_header_row_is_not_imported_as_a_room(header: str, rooms: str, columns: str, names: str) -> None:
+    with pytest.raises(InvalidImportFile, match="is not a recognized header") as raised:
         read(f"{header}\n{rooms}\n")
-    assert invalid.value.columns == columns
-    found = read(f"{header}\n{rooms}\n", columns=columns)
-    assert " ".join(room.id for room in found.rooms) == names
-    assert found.problems == []
-    assert found.columns[0].title == header.splitlines()[-1].split(",")[0]
-    assert [note.lines for note in found.notes if note.code == "titles"] == [(header.count("\n") + 1,)]
+    assert raised.value.columns == columns
+    result = read(f"{header}\n{rooms}\n", columns=columns)
+    assert " ".join(room.id for room in result.rooms) == names
+    assert result.problems == []
+    assert result.columns[0].title == header.splitlines()[-1].split(",")[0]
+    assert [note.lines for note in result.notes if note.code == "titles"] == [(header.count("\n") + 1,)]
 
 
 def test_columns_are_proposed_for_a_list_without_a_header() -> None:
-    with pytest.raises(InvalidImportFile) as invalid:
+    with pytest.raises(InvalidImportFile) as raised:
         read("A,01402,Cocina,14,1\nA,01403,Sala de cómputo,N/A,1\nA,01404,Cocina,24,1\nB,01405,Cocina,24,1\n")
-    assert invalid.value.columns == "building,room,type,seats,-"
+    assert raised.value.columns == "building,room,type,seats,-"
 
 
 @pytest.mark.parametrize("first", ["Auditorio,Norte,", "Auditorio,Sur,120", "A101,Sur,viele", "101,Sur,"])
-def test_a_first_row_that_may_be_data_is_kept(first: str) -> None:
-    found = read(f"{first}\n102,Norte,40\n103,Norte,40\n", columns="room,building,seats")
-    assert len(found.rooms) + len(found.problems) == 3
+def test_first_row_that_may_be_data_is_not_skipped_as_a_header(first: str) -> None:
+    result = read(f"{first}\n102,Norte,40\n103,Norte,40\n", columns="room,building,seats")
+    assert len(result.rooms) + len(result.problems) == 3
 
 
-def test_titles_empty_rows_and_totals_are_passed_over() -> None:
+def test_title_empty_and_total_rows_are_skipped() -> None:
     empty = [""] * 4
     rows = [["Aulas del campus norte 2026-1", "", "", ""], empty, *ROWS, empty, ["Total", "", "", "69"]]
-    found = read(text(rows))
-    assert found.rooms == ROOMS
-    assert [str(note) for note in found.notes if note.code == "total"] == ["line 7: skipped: this row is a total"]
+    result = read(text(rows))
+    assert result.rooms == ROOMS
+    assert [str(note) for note in result.notes if note.code == "total"] == ["line 7: skipped: this row is a total"]
 
 
-def test_a_sheet_gives_what_people_see_in_it() -> None:
+def test_xlsx_numbers_and_merged_cells_are_read_as_displayed() -> None:
     def merge(_: Any, sheet: Any) -> None:
         sheet.merge_range(1, 5, 3, 6, "")
         sheet.merge_range(1, 2, 2, 2, "Bloque A")
@@ -142,82 +142,82 @@ def test_a_sheet_gives_what_people_see_in_it() -> None:
     ]  # fmt: skip
 
 
-def test_merged_cells_of_an_open_document_count_in_each_row() -> None:
+def test_merged_ods_cells_apply_to_each_row() -> None:
     rows = ["1", "Laboratorio|3", "A|2"], ["2", "", ""], ["3", "", "B"], ["4", "Aula", "B"]
-    found = read_rooms(open_document(["Salón", "Tipo", "Edificio"], *rows))
-    assert [(room.id, room.kind, room.building) for room in found.rooms] == [
+    result = read_rooms(open_document(["Salón", "Tipo", "Edificio"], *rows))
+    assert [(room.id, room.kind, room.building) for room in result.rooms] == [
         ("1", "lab", "A"), ("2", "lab", "A"), ("3", "lab", "B"), ("4", "classroom", "B"),
     ]  # fmt: skip
 
 
-def test_the_sheet_with_rooms_is_found_and_others_are_named() -> None:
-    found = read_rooms(workbook([["Contenido"]], ROWS, [["Piso", "Sede"]]))
-    assert found.rooms == ROOMS
-    assert "only the sheet Hoja2 is read, not Hoja1, Hoja3" in map(str, found.notes)
+def test_sheet_with_rooms_is_selected_and_skipped_sheets_are_reported() -> None:
+    result = read_rooms(workbook([["Contenido"]], ROWS, [["Piso", "Sede"]]))
+    assert result.rooms == ROOMS
+    assert "only the sheet Hoja2 is read, not Hoja1, Hoja3" in map(str, result.notes)
 
 
-def test_sheets_that_are_named_are_read_together() -> None:
+def test_selected_sheets_are_read_together() -> None:
     north = [["Aula", "Cupo"], ["101", 40]]
     south = [["Aulas del sur"], ["Cupo", "Piso", "Tipo", "Aula"], [24, 1, "Lab", "101"], ["viele", 1, "Aula", "102"]]
     file = workbook([["Contenido"]], north, south, names="Inicio,Norte,Sur")
     assert "only the sheet Sur is read, not Inicio, Norte" in map(str, read_rooms(file).notes)
-    found = read_rooms(file, sheets=["norte", "Sur"])
-    assert [(room.id, room.kind, room.building, room.seats) for room in found.rooms] == [
+    result = read_rooms(file, sheets=["norte", "Sur"])
+    assert [(room.id, room.kind, room.building, room.seats) for room in result.rooms] == [
         ("Norte 101", "classroom", "Norte", 40), ("Sur 101", "lab", "Sur", 24),
     ]  # fmt: skip
-    assert [str(one) for one in found.problems] == [
+    assert [str(problem) for problem in result.problems] == [
         "sheet Sur, line 4: seats must be a number from 0 to 10000, not 'viele'"
     ]
     assert not any("sheet" in str(note) for note in read_rooms(file, sheets=["Norte"]).notes)
-    for names, sentence in {
+    for sheet_name, message in {
         "Inicio": "sheet Inicio: line 1 is not a recognized header: Contenido",
         "Este": "no sheet named 'Este'; available sheets: Inicio, Norte, Sur",
     }.items():
-        with pytest.raises(InvalidImportFile) as invalid:
-            read_rooms(file, sheets=["Norte", names])
-        assert str(invalid.value) == sentence
+        with pytest.raises(InvalidImportFile) as raised:
+            read_rooms(file, sheets=["Norte", sheet_name])
+        assert str(raised.value) == message
 
 
-def test_a_sheet_for_each_type_says_what_its_rooms_are() -> None:
+def test_sheet_named_after_a_room_type_sets_the_room_kind() -> None:
     file = workbook([["Aula", "Cupo"], ["1", 40]], [["Aula", "Cupo"], ["2", 24]], names="Aulas,Laboratorios")
-    found = read_rooms(file, sheets=["Aulas", "Laboratorios"])
-    assert [(room.id, room.kind, room.building) for room in found.rooms] == [
+    result = read_rooms(file, sheets=["Aulas", "Laboratorios"])
+    assert [(room.id, room.kind, room.building) for room in result.rooms] == [
         ("1", "classroom", "Campus"), ("2", "lab", "Campus"),
     ]  # fmt: skip
 
 
-def test_a_room_number_that_a_spreadsheet_took_for_a_date_is_a_problem() -> None:
-    def date(book: Any, sheet: Any) -> None:
+def test_room_number_that_a_spreadsheet_converted_to_a_date_is_an_error() -> None:
+    def write_date(book: Any, sheet: Any) -> None:
         sheet.write_datetime(2, 0, datetime(2026, 5, 3), book.add_format({"num_format": "d-m"}))  # noqa: DTZ001
 
-    [problem] = read_rooms(workbook(ROWS, change=date)).problems
+    [problem] = read_rooms(workbook(ROWS, change=write_date)).problems
     assert str(problem).startswith("line 3: room is a date, 2026-05-03")
 
 
-def test_a_time_and_a_formula_without_a_result_are_no_rooms() -> None:
+def test_time_or_uncalculated_formula_as_a_room_name_is_an_error() -> None:
     def change(book: Any, sheet: Any) -> None:
         sheet.write_datetime(1, 0, time(10, 30), book.add_format({"num_format": "hh:mm"}))
         sheet.write_formula(2, 0, '="A"&1', None, "")
         sheet.write_formula(3, 0, '="A"&2', None, "A2")
         sheet.write_formula(4, 0, '="A"&3', None, "")
 
-    found = read_rooms(workbook([*ROWS, ["", "Aula", "B", "9"]], change=change))
-    assert [str(problem) for problem in found.problems] == [
+    result = read_rooms(workbook([*ROWS, ["", "Aula", "B", "9"]], change=change))
+    assert [str(problem) for problem in result.problems] == [
         "line 2: room is a time, 10:30:00: format the column as text, and type it again",
         "lines 3 and 5: room is a formula without a result: open the file in a spreadsheet, and save it",
     ]
-    assert [room.id for room in found.rooms] == ["A2"]
+    assert [room.id for room in result.rooms] == ["A2"]
     [problem] = read_rooms(open_document(["Salón", "Cupo"], ["1", "40"], ["2", "="])).problems
     assert (problem.code, problem.about[0], problem.lines) == ("formula", "seats", (3,))
 
 
 @pytest.mark.parametrize("name", ["01-feb", "2-Jan", "3. Mrz", "10/fev", "5-sept.", "2026-03-10", "10/3/2026"])
-def test_a_date_that_was_saved_as_text_is_no_room(name: str) -> None:
+def test_room_name_that_is_a_date_saved_as_text_is_an_error(name: str) -> None:
     [problem] = read(f"aula;cupo\n{name};40\n").problems
     assert str(problem).startswith(f"line 2: room is a date, {name}: ")
 
 
-def test_numbers_as_programs_and_spreadsheets_write_them() -> None:
+def test_decimal_room_numbers_are_normalized_and_scientific_notation_is_an_error() -> None:
     assert [room.id for room in read("aula;cupo\n101.0;40.0\n102.0;\n").rooms] == ["101", "102"]
     assert [room.id for room in read("aula;cupo\n1.0;40.0\n1.1;\n").rooms] == ["1.0", "1.1"]
     [problem] = read("aula;cupo\n2,00E+03;40\n").problems
@@ -225,12 +225,12 @@ def test_numbers_as_programs_and_spreadsheets_write_them() -> None:
 
 
 @pytest.mark.parametrize("name", ["1-2", "01-FEB", "3-Mac", "1.02", "10/3", "2-Lab", "MAR-10", "1 Sur"])
-def test_a_name_that_no_spreadsheet_writes_for_a_date_is_a_room(name: str) -> None:
+def test_room_name_that_only_resembles_a_date_is_accepted(name: str) -> None:
     assert [room.id for room in read(f"aula;cupo\n{name};40\n").rooms] == [name]
 
 
 @pytest.mark.parametrize(
-    ("data", "sentence"),
+    ("data", "message"),
     [
         (b"PK\x03\x04 and no more", "cannot be read"),
         (text(ROWS[1:]).encode(), "line 1 is not a recognized header: 01402,Aula,Diseño,45"),
@@ -244,14 +244,14 @@ def test_a_name_that_no_spreadsheet_writes_for_a_date_is_a_room(name: str) -> No
     ],
     ids=["damaged", "no header", "no column", "no rows", "empty sheet", "no table", "XML", "empty", "long"],
 )
-def test_what_is_no_list_of_rooms_is_told_in_a_sentence(data: bytes, sentence: str) -> None:
-    with pytest.raises(InvalidImportFile) as invalid:
+def test_unusable_file_is_rejected_with_the_reason(data: bytes, message: str) -> None:
+    with pytest.raises(InvalidImportFile) as raised:
         read_rooms(data)
-    assert sentence in str(invalid.value)
+    assert message in str(raised.value)
 
 
-def test_a_sheet_with_a_far_cell_is_told_in_a_sentence() -> None:
-    """A test of its own, because the file takes a second to make."""
+def test_sheet_with_a_very_distant_cell_is_rejected() -> None:
+    """Not a parameter of the previous test, because building the file takes a second."""
     data = workbook([["a"]], change=lambda _, sheet: sheet.write(1_048_575, 16_383, "b"))
     with pytest.raises(InvalidImportFile, match="cannot be read"):
         read_rooms(data)
@@ -260,25 +260,25 @@ def test_a_sheet_with_a_far_cell_is_told_in_a_sentence() -> None:
 def test_columns_can_be_named_with_or_without_a_header() -> None:
     rows = "Norte,A,101,1\nNorte,A,102,N/A\n"
     for header in ("", "Sede,Edificio,Área,?\n"):
-        found = read(header + rows, columns="-,building,room,accesible")
-        assert found.rooms == [Room("101", "classroom", "A", 0, ("accesible",)), Room("102", "classroom", "A", 0)]
+        result = read(header + rows, columns="-,building,room,accesible")
+        assert result.rooms == [Room("101", "classroom", "A", 0, ("accesible",)), Room("102", "classroom", "A", 0)]
 
 
-def test_a_running_number_is_no_room() -> None:
+def test_serial_number_column_is_not_used_for_room_names() -> None:
     assert [room.id for room in read("ID SALA,NOMBRE,CUPO\n1,AU1,9\n2,402,9\n5,106,9\n").rooms] == ["AU1", "402", "106"]
     assert [room.id for room in read("CODIGO,NOMBRE,CUPO\n402,Norte,9\n101,Sur,9\n").rooms] == ["402", "101"]
 
 
-def test_a_running_code_is_no_room_if_the_names_tell_rooms_apart() -> None:
-    found = read("room_id,room_name,block\nR01,410,A\nR02,406,A\nR03,410,B\n")
-    assert [room.id for room in found.rooms] == ["A 410", "A 406", "B 410"]
-    assert "room names are taken from column room_name, not from room_id" in map(str, found.notes)
-    found = read("room_id,room_name,block\nR01,Lab,A\nR02,Lab,A\n")
-    assert [room.id for room in found.rooms] == ["R01", "R02"]
-    assert "room names are taken from column room_id, not from room_name" in map(str, found.notes)
+def test_serial_code_column_is_used_only_if_room_names_are_not_unique() -> None:
+    result = read("room_id,room_name,block\nR01,410,A\nR02,406,A\nR03,410,B\n")
+    assert [room.id for room in result.rooms] == ["A 410", "A 406", "B 410"]
+    assert "room names are taken from column room_name, not from room_id" in map(str, result.notes)
+    result = read("room_id,room_name,block\nR01,Lab,A\nR02,Lab,A\n")
+    assert [room.id for room in result.rooms] == ["R01", "R02"]
+    assert "room names are taken from column room_id, not from room_name" in map(str, result.notes)
 
 
-def test_blanks_and_capitals_make_no_second_building() -> None:
+def test_building_names_that_differ_in_spacing_or_case_are_merged() -> None:
     rows = "Auditorium  Wing,Hall  1\nAuditorium Wing,Hall 2\nNORTH,N1\nNorth,N2\n"
     assert [(room.building, room.id) for room in read(f"building,room\n{rows}").rooms] == [
         ("Auditorium Wing", "Hall 1"), ("Auditorium Wing", "Hall 2"), ("NORTH", "N1"), ("NORTH", "N2"),
@@ -286,14 +286,14 @@ def test_blanks_and_capitals_make_no_second_building() -> None:
 
 
 @pytest.mark.parametrize(("seats", "number"), [("45", 45), ("45.0", 45), ("45,0", 45), ("", 0), ("N/A", 0), ("0", 0)])
-def test_seats_as_spreadsheets_write_them(seats: str, number: int) -> None:
+def test_seat_counts_in_spreadsheet_formats_are_parsed(seats: str, number: int) -> None:
     assert read(f"aula;cupo\nA;{seats}\n").rooms[0].seats == number
 
 
 @pytest.mark.parametrize("seats", ["1.000", "40-45", "10001", "45.5"])
-def test_seats_that_may_mean_something_else_are_a_problem(seats: str) -> None:
-    found = read(f"aula;cupo\nA;{seats}\n")
-    assert (codes(found)[1], found.catalog) == (["bad_number"], None)
+def test_ambiguous_or_out_of_range_seat_count_is_an_error(seats: str) -> None:
+    result = read(f"aula;cupo\nA;{seats}\n")
+    assert (codes(result)[1], result.catalog) == (["bad_number"], None)
 
 
 @pytest.mark.parametrize(
@@ -306,62 +306,62 @@ def test_seats_that_may_mean_something_else_are_a_problem(seats: str) -> None:
         ("Salón", "classroom", ()), ("", "classroom", ()), ("x" * 41, "classroom", ()), ("Taller", "lab", ("Taller",)),
     ],
 )  # fmt: skip
-def test_types_say_the_kind_and_stay_as_labels(type_name: str, kind: str, labels: tuple[str, ...]) -> None:
+def test_room_type_sets_the_kind_and_is_kept_as_a_label(type_name: str, kind: str, labels: tuple[str, ...]) -> None:
     [room] = read(f"aula;tipo\nA;{type_name}\n", kinds={"TALLER": "lab"}).rooms
     assert (room.kind, room.labels) == (kind, labels)
 
 
-def test_a_type_spelled_wrong_is_what_it_looks_like() -> None:
-    found = read("aula;tipo\nA;Labratorio\nB;Oficinna\nC;Aula\nD;clasroom\nE;Officer\n")
-    assert [(room.id, room.kind) for room in found.rooms] == [("A", "lab"), ("C", "classroom"), ("D", "classroom")]
+def test_misspelled_room_type_is_matched_to_the_closest_known_type() -> None:
+    result = read("aula;tipo\nA;Labratorio\nB;Oficinna\nC;Aula\nD;clasroom\nE;Officer\n")
+    assert [(room.id, room.kind) for room in result.rooms] == [("A", "lab"), ("C", "classroom"), ("D", "classroom")]
     assert {
         "line 2: type 'Labratorio' looks like a misspelling of laboratorio", "line 2: type 'Labratorio': lab",
         "line 3: type 'Oficinna': left out", "line 6: type 'Officer' looks like a misspelling of office",
-    } <= {*map(str, found.notes)}  # fmt: skip
+    } <= {*map(str, result.notes)}  # fmt: skip
 
 
 @pytest.mark.parametrize("type_name", ["Store", "Stores", "Store room", "Lab Store", "Oficina", "Toilets", "Bodega"])
-def test_what_programs_do_not_get_is_left_out(type_name: str) -> None:
-    found = read(f"room;type\nA;{type_name}\nB;Classroom\n")
-    assert ([room.id for room in found.rooms], found.problems) == (["B"], [])
-    assert f"line 2: type '{type_name}': left out" in map(str, found.notes)
-    assert not any(note.code == "near_type" for note in found.notes)
+def test_non_teaching_room_types_are_left_out(type_name: str) -> None:
+    result = read(f"room;type\nA;{type_name}\nB;Classroom\n")
+    assert ([room.id for room in result.rooms], result.problems) == (["B"], [])
+    assert f"line 2: type '{type_name}': left out" in map(str, result.notes)
+    assert not any(note.code == "near_type" for note in result.notes)
 
 
-def test_a_room_that_no_term_could_have_is_a_problem() -> None:
+def test_room_id_with_an_invisible_character_is_an_error() -> None:
     [problem] = read("aula,equipo\nA,\nB\u2800,\n").problems
     assert str(problem).startswith("line 3: id must be 1 to 200 printable")
 
 
-def test_labels_may_stand_on_lines_of_their_own() -> None:
+def test_labels_may_be_separated_by_line_breaks() -> None:
     assert read('aula,equipo\nA,"Proyector\nTV  4K, Mac"\n').rooms[0].labels == ("Proyector", "TV 4K", "Mac")
 
 
-def test_labels_that_no_room_can_have_are_left_out_with_a_note() -> None:
-    found = read(f"aula,tipo,equipo\nA,Teatro,{';'.join(map(str, range(17)))}\nB,Teatro,{'x' * 201};TV\n")
-    assert [room.labels for room in found.rooms] == [("Teatro", *map(str, range(15))), ("Teatro", "TV")]
-    assert [(note.about[2], note.lines) for note in found.notes if note.code == "labels"] == [
+def test_excess_or_overlong_labels_are_dropped_with_a_note() -> None:
+    result = read(f"aula,tipo,equipo\nA,Teatro,{';'.join(map(str, range(17)))}\nB,Teatro,{'x' * 201};TV\n")
+    assert [room.labels for room in result.rooms] == [("Teatro", *map(str, range(15))), ("Teatro", "TV")]
+    assert [(note.about[2], note.lines) for note in result.notes if note.code == "labels"] == [
         ("15, 16", (2,)), (f"{'x' * 79}…", (3,)),
     ]  # fmt: skip
-    assert found.catalog is not None
+    assert result.catalog is not None
 
 
-def test_a_room_without_its_building_is_a_problem() -> None:
+def test_room_without_a_building_is_an_error() -> None:
     [problem] = read("aula,edificio\n1,A\n2,\n").problems
     assert str(problem) == "line 3: the building is missing"
 
 
 def test_rooms_of_two_buildings_may_have_the_same_number() -> None:
-    found = read("aula,edificio\n201,Bloque A\n202,Bloque A\n201+202,Bloque A\n201,Bloque B\n")
-    assert [room.id for room in found.rooms] == [
+    result = read("aula,edificio\n201,Bloque A\n202,Bloque A\n201+202,Bloque A\n201,Bloque B\n")
+    assert [room.id for room in result.rooms] == [
         "Bloque A 201", "Bloque A 202", "Bloque A 201+Bloque A 202", "Bloque B 201",
     ]  # fmt: skip
-    assert found.rooms[2].parts == ("Bloque A 201", "Bloque A 202")
+    assert result.rooms[2].parts == ("Bloque A 201", "Bloque A 202")
 
 
-def test_a_room_is_joined_if_the_list_has_its_parts() -> None:
-    found = read("aula,cupo\nA10+11,80\nA12,40\nA13,40\nA12+A13,80\n")
-    assert [room.parts for room in found.rooms] == [(), (), (), ("A12", "A13")]
+def test_room_is_a_combined_room_only_if_its_parts_are_listed() -> None:
+    result = read("aula,cupo\nA10+11,80\nA12,40\nA13,40\nA12+A13,80\n")
+    assert [room.parts for room in result.rooms] == [(), (), (), ("A12", "A13")]
 
 
 FACULTIES = {1: "Ingeniería", 2: "Facultad de Ciencias", 3: "Artes, Letras y Cine"}
@@ -376,15 +376,15 @@ FACULTIES = {1: "Ingeniería", 2: "Facultad de Ciencias", 3: "Artes, Letras y Ci
     ],
 )  # fmt: skip
 @pytest.mark.parametrize("title", ["Facultad", "Faculty", "Escuela", "kept_for", "Reservada para"])
-def test_a_room_is_kept_for_the_faculties_of_its_row(cell: str, kept_for: list[int], title: str) -> None:
+def test_faculty_column_reserves_the_room_for_those_faculties(cell: str, kept_for: list[int], title: str) -> None:
     [room] = read(f'aula;cupo;{title}\nA;40;"{cell}"\n', faculties=FACULTIES).rooms
     assert [faculty.faculty_id for faculty in room.kept_for] == kept_for
 
 
-def test_owners_that_are_no_faculty_are_named_once_and_lock_nothing() -> None:
-    found = read("aula;facultad\nA;Física\nB;Rectorado\nC;Física\nD;Ciencias\n", faculties=FACULTIES)
-    assert found.catalog is not None
-    assert [str(note) for note in found.notes if note.code.startswith("kept")] == [
+def test_unknown_owners_are_reported_once_and_reserve_nothing() -> None:
+    result = read("aula;facultad\nA;Física\nB;Rectorado\nC;Física\nD;Ciencias\n", faculties=FACULTIES)
+    assert result.catalog is not None
+    assert [str(note) for note in result.notes if note.code.startswith("kept")] == [
         "line 5: kept for Facultad de Ciencias",
         "lines 2, 3 and 4: open to all faculties, because there is no faculty named Física, Rectorado; "
         "known faculties: Ingeniería, Facultad de Ciencias, Artes, Letras y Cine",
@@ -399,23 +399,23 @@ def test_owners_that_are_no_faculty_are_named_once_and_lock_nothing() -> None:
         ("id,kind,building,seats,labels,faculty,kept_for", "A,lab,B,1,,Ciencias,"),
     ],
 )
-def test_a_faculty_that_has_a_room_in_an_exported_list_does_not_keep_it(titles: str, row: str) -> None:
+def test_occupying_faculty_in_an_exported_list_does_not_reserve_the_room(titles: str, row: str) -> None:
     [room] = read(f"{titles}\n{row}\n", faculties=FACULTIES).rooms
     assert room == Room("A", "lab", "B", 1)
 
 
-def test_a_room_with_a_row_for_each_faculty_is_kept_for_all_of_them() -> None:
-    found = read("aula;cupo;facultad\nA;4;1\nA;4;2\nB;4;\nA+B;8;3\n", faculties=FACULTIES)
-    assert [[str(faculty) for faculty in room.kept_for] for room in found.rooms] == [
+def test_room_with_one_row_per_faculty_is_reserved_for_all_of_them() -> None:
+    result = read("aula;cupo;facultad\nA;4;1\nA;4;2\nB;4;\nA+B;8;3\n", faculties=FACULTIES)
+    assert [[str(faculty) for faculty in room.kept_for] for room in result.rooms] == [
         ["Ingeniería", "Facultad de Ciencias"], [], ["Ingeniería", "Facultad de Ciencias"],
     ]  # fmt: skip
-    assert "kept_in_parts" in codes(found)[0]
+    assert "kept_in_parts" in codes(result)[0]
 
 
-def test_equal_rows_count_once_and_others_contradict_each_other() -> None:
-    found = read("aula,cupo\nA,40\nB,40\nA,40\nB,30\n")
-    assert [note.lines for note in found.notes if note.code == "equal"] == [(4,)]
-    assert [(problem.about, problem.lines) for problem in found.problems] == [(("'B'",), (3, 5))]
+def test_duplicate_rows_count_once_and_conflicting_rows_are_an_error() -> None:
+    result = read("aula,cupo\nA,40\nB,40\nA,40\nB,30\n")
+    assert [note.lines for note in result.notes if note.code == "equal"] == [(4,)]
+    assert [(problem.about, problem.lines) for problem in result.problems] == [(("'B'",), (3, 5))]
 
 
 NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(composed).filter(is_name).filter(
@@ -427,7 +427,7 @@ NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(composed).filter(
     st.lists(st.tuples(NAMES, st.sampled_from(["classroom", "lab"]), NAMES, st.integers(0, 10_000)), min_size=1),
     st.permutations(["id", "kind", "building", "seats", "name", "type"]),
 )
-def test_a_list_that_older_versions_read_gives_the_same_rooms_in_its_own_order(
+def test_catalog_in_the_old_format_gives_the_same_rooms_in_file_order(
     rows: list[tuple[str, str, str, int]], columns: list[str]
 ) -> None:
     buildings = {building for _, _, building, _ in rows}
@@ -437,15 +437,15 @@ def test_a_list_that_older_versions_read_gives_the_same_rooms_in_its_own_order(
     writer.writeheader()
     writer.writerows(dict(zip(("id", "kind", "building", "seats"), row, strict=True)) for row in rows)
     try:
-        before = parse_rooms(csv.DictReader(StringIO(file.getvalue(), newline="")))
+        old_catalog = parse_rooms(csv.DictReader(StringIO(file.getvalue(), newline="")))
     except CatalogInvalid:
         return
-    now = read_rooms(file.getvalue().encode(), verbatim=True).catalog  # as the configured catalog is read
-    assert now is not None
-    assert Catalog.of(now.rooms).catalog_id == before.catalog_id
-    assert now.ids == tuple(composed(row[0]) for row in rows)
+    new_catalog = read_rooms(file.getvalue().encode(), verbatim=True).catalog  # as the configured catalog is read
+    assert new_catalog is not None
+    assert Catalog.of(new_catalog.rooms).catalog_id == old_catalog.catalog_id
+    assert new_catalog.ids == tuple(composed(row[0]) for row in rows)
 
 
-def test_a_building_named_like_a_sum_is_no_total():
-    found = read_rooms(b"Building,Room,Seats\nSOMA,101,40\nNorth,Soma 2,30\nTotal,2,70\n")
-    assert [room.id for room in found.rooms] == ["101", "Soma 2"]
+def test_building_named_like_a_total_is_not_skipped():
+    result = read_rooms(b"Building,Room,Seats\nSOMA,101,40\nNorth,Soma 2,30\nTotal,2,70\n")
+    assert [room.id for room in result.rooms] == ["101", "Soma 2"]

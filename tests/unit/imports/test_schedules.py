@@ -20,19 +20,19 @@ def read(titles, *rows, **options):
     return read_requests(text.replace("\n=", "\n").encode(), "2026-2", {1: "Science"}, faculty_id=1, **options)
 
 
-def results(found):
+def results(imported):
     """Return each row's meeting times or the code of its error, in file order."""
-    rows = [(wish.line, hours_in_short(wish.fit.hours)) for wish in found.requests]
-    return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in found.left_out])]
+    rows = [(request.line, hours_in_short(request.fit.hours)) for request in imported.requests]
+    return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
 
 
 def days(*cells, titles="Day;Time"):
-    found = read(titles, *(f"{cell};8:15-9:45" for cell in cells))
-    return [result.removesuffix(" 08:15-09:45") for result in results(found)]
+    imported = read(titles, *(f"{cell};8:15-9:45" for cell in cells))
+    return [result.removesuffix(" 08:15-09:45") for result in results(imported)]
 
 
-def weeks(found):
-    return [",".join(week_texts(wish.fit.weeks)) for wish in found.requests]
+def weeks(imported):
+    return [",".join(week_texts(request.fit.weeks)) for request in imported.requests]
 
 
 WEEKS = {
@@ -71,7 +71,7 @@ WEEKS = {
 
 
 @pytest.mark.parametrize("language", WEEKS)
-def test_weekdays_in_many_languages(language):
+def test_weekday_names_are_recognized_in_many_languages(language):
     names = WEEKS[language].split(",")
     assert days(*names) == list(DAYS)
     assert days(*names[:5]) == list(DAYS[:5])
@@ -99,7 +99,7 @@ def test_weekdays_in_many_languages(language):
         (["vs", "vt", "cht"], ["mixed_codes", "no_day", "no_day"]),
     ],
 )
-def test_a_column_is_read_in_the_language_that_fits_it(cells, expected):
+def test_language_of_a_weekday_column_is_inferred_from_all_its_cells(cells, expected):
     assert days(*cells) == expected
 
 
@@ -109,9 +109,9 @@ def test_column_titles_decide_between_languages():
 
 
 def test_one_placeholder_does_not_invalidate_a_column_of_letter_codes():
-    found = read("Days;Time", *(f"MWF;{hour}:00-{hour}:50" for hour in range(8, 18)), "TBA;8:00-9:00")
-    assert len(found.requests) == 10
-    assert [str(row.why[0]) for row in found.left_out] == ["line 12: tba is not a day of the week"]
+    imported = read("Days;Time", *(f"MWF;{hour}:00-{hour}:50" for hour in range(8, 18)), "TBA;8:00-9:00")
+    assert len(imported.requests) == 10
+    assert [str(row.why[0]) for row in imported.left_out] == ["line 12: tba is not a day of the week"]
 
 
 def test_a_day_that_looks_like_the_export_format_is_read_in_the_language_of_its_column():
@@ -120,8 +120,8 @@ def test_a_day_that_looks_like_the_export_format_is_read_in_the_language_of_its_
 
 @pytest.mark.parametrize("titles", ["ma;di;wo;do;vr", "Pon.;Wt.;Śr.;Czw.;Pt.", "Lu;Ma;Me;Je;Ve"])
 def test_one_column_per_weekday_in_other_languages(titles):
-    found = read(f"Students;{titles}", "20;8-10;;10-12;;", "20;;8-10;;;14-16")
-    assert results(found) == ["MO 08:00-10:00, WE 10:00-12:00", "TU 08:00-10:00, FR 14:00-16:00"]
+    imported = read(f"Students;{titles}", "20;8-10;;10-12;;", "20;;8-10;;;14-16")
+    assert results(imported) == ["MO 08:00-10:00, WE 10:00-12:00", "TU 08:00-10:00, FR 14:00-16:00"]
 
 
 def test_english_and_spanish_files_do_not_load_babel():
@@ -130,8 +130,8 @@ def test_english_and_spanish_files_do_not_load_babel():
         "Parser(['MWF 8-9', 'TR 8-9'], ['Days']); Parser(['LMi 8-10'], ['Horario']); Parser(['Di 8-10']);"
         "print('babel' in sys.modules); Parser(['środa 8-10']); print('babel' in sys.modules)"
     )
-    run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=True)
-    assert run.stdout.split() == ["False", "True"]
+    process = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=True)
+    assert process.stdout.split() == ["False", "True"]
 
 
 @pytest.mark.parametrize(
@@ -143,14 +143,14 @@ def test_english_and_spanish_files_do_not_load_babel():
         (["1 3 5", "2, 4,"], ["1,3,5", "2,4"]),
     ],
 )
-def test_weeks_without_a_dash(cells, expected):
+def test_week_lists_without_ranges_are_parsed(cells, expected):
     assert weeks(read("Time;Weeks", *(f"Mo 14-17;{cell}" for cell in cells))) == expected
 
 
 def test_a_column_of_week_counts_is_ignored_with_a_note():
-    found = read("Time;Weeks", "Mo 14-17;15", "Mo 14-17;7,5")
-    assert weeks(found) == ["", ""]
-    assert [(note.code, note.about) for note in found.notes] == [("week_counts", ("Weeks",))]
+    imported = read("Time;Weeks", "Mo 14-17;15", "Mo 14-17;7,5")
+    assert weeks(imported) == ["", ""]
+    assert [(note.code, note.about) for note in imported.notes] == [("week_counts", ("Weeks",))]
 
 
 @pytest.mark.parametrize(("first_day", "expected"), [(30, ["1", "1", "1", "2"]), (29, ["1", "2", "2", "2"])])
@@ -171,14 +171,14 @@ def test_weeks_begin_on_sunday_if_the_term_does(first_day, expected):
         ("Fr 0:30-13:30", "too_early"),
     ],
 )
-def test_a_probable_slip_of_am_and_pm_is_left_out(cell, code):
+def test_row_with_a_probable_am_pm_mistake_is_left_out(cell, code):
     assert results(read("Time", cell, "Fr 10 PM - 12 AM")) == [code, "FR 22:00-24:00"]
 
 
 def test_long_meetings_and_explicit_night_meetings_get_a_note():
-    found = read("Time", "Sa 8:00-16:00", "Sa 8:00-16:05", "Sa 8am-6pm", "MO 03:30-04:50")
-    assert len(found.requests) == 4
-    assert [(note.code, note.lines) for note in found.notes] == [("long_meeting", (3, 4)), ("early_meeting", (5,))]
+    imported = read("Time", "Sa 8:00-16:00", "Sa 8:00-16:05", "Sa 8am-6pm", "MO 03:30-04:50")
+    assert len(imported.requests) == 4
+    assert [(note.code, note.lines) for note in imported.notes] == [("long_meeting", (3, 4)), ("early_meeting", (5,))]
 
 
 @pytest.mark.parametrize(
@@ -197,14 +197,14 @@ def test_long_meetings_and_explicit_night_meetings_get_a_note():
 )
 def test_a_date_supplies_the_weekday(dates):
     rows = [f"=Programming;{day};10:00;{day};12:00" for day in dates]
-    found = read("Start Date;Start Time;End Date;End Time", *rows, first_day=MONDAY)
-    assert (results(found), weeks(found)) == (["MO 10:00-12:00"], ["1-2"])
+    imported = read("Start Date;Start Time;End Date;End Time", *rows, first_day=MONDAY)
+    assert (results(imported), weeks(imported)) == (["MO 10:00-12:00"], ["1-2"])
 
 
 @pytest.mark.parametrize("form", ["2026-09-16 {}:00", "2026-09-16T{}:00:00", "9/16/2026 {}:00"])
 def test_start_and_end_may_include_the_date(form):
-    found = read("Start;End", f"{form.format(10)};{form.format(12)}", first_day=MONDAY)
-    assert (results(found), weeks(found)) == (["WE 10:00-12:00"], ["2"])
+    imported = read("Start;End", f"{form.format(10)};{form.format(12)}", first_day=MONDAY)
+    assert (results(imported), weeks(imported)) == (["WE 10:00-12:00"], ["2"])
 
 
 def test_dates_that_do_not_determine_a_meeting_are_left_out():
@@ -222,13 +222,13 @@ def test_names_that_a_spreadsheet_turned_into_dates_are_detected_in_other_langua
 
 def test_a_weekday_that_contradicts_its_date_is_reported():
     rows = "2026-09-07;2026-09-07;Tu 8-10", "2026-09-08;2026-09-08;Tu 8-10", "2026-09-07;2026-12-07;Tu 8-10"
-    found = read("Start date;End date;Hours", *rows, first_day=MONDAY)
-    assert [(note.code, note.lines) for note in found.notes] == [("other_weekday", (2,))]
+    imported = read("Start date;End date;Hours", *rows, first_day=MONDAY)
+    assert [(note.code, note.lines) for note in imported.notes] == [("other_weekday", (2,))]
 
 
 def test_an_evening_meeting_may_end_at_zero_hours():
-    found = read("Day;Start;End", "Mo;22:00;0:00", "Mo;8:00;0:00")
-    assert results(found) == ["MO 22:00-24:00", "ends_first"]
+    imported = read("Day;Start;End", "Mo;22:00;0:00", "Mo;8:00;0:00")
+    assert results(imported) == ["MO 22:00-24:00", "ends_first"]
 
 
 def test_missing_accents_do_not_make_spanish_days_ambiguous():
@@ -236,9 +236,9 @@ def test_missing_accents_do_not_make_spanish_days_ambiguous():
     assert days("Ma", "Do") == days("Wt", "Sr") == ["unclear_day", "unclear_day"]
 
 
-def test_refused_letter_codes_blame_the_word_that_is_no_code():
-    found = read("Day;Time", "M;8-10", "W;8-10", "F;8-10", "H;8-10")
-    assert found.left_out[0].why[0].about == ("m", "h")
+def test_error_for_letter_codes_names_the_word_that_is_not_a_code():
+    imported = read("Day;Time", "M;8-10", "W;8-10", "F;8-10", "H;8-10")
+    assert imported.left_out[0].why[0].about == ("m", "h")
 
 
 def test_a_section_that_became_a_date_is_reported():
@@ -246,5 +246,5 @@ def test_a_section_that_became_a_date_is_reported():
 
 
 def test_a_repeated_lecture_counts_once_however_its_times_are_spelled():
-    found = read("Day;Time;Room", "=Art;Thursday;3pm - 5pm;A", "=Art;THU;15:00-17:00;A", "=Art;Thu;15:00-17:00;B")
-    assert [wish.line for wish in found.requests] == [2, 4]
+    imported = read("Day;Time;Room", "=Art;Thursday;3pm - 5pm;A", "=Art;THU;15:00-17:00;A", "=Art;Thu;15:00-17:00;B")
+    assert [request.line for request in imported.requests] == [2, 4]

@@ -1,4 +1,4 @@
-"""A file that went through a spreadsheet requests nothing twice."""
+"""Reimporting a file whose section names a spreadsheet has respelled does not duplicate requests."""
 
 from __future__ import annotations
 
@@ -24,10 +24,12 @@ def send():
         data = "\n".join(("Course;Group;Hours", *rows)).encode()
         inventory = driver.machine.inventory
         requests = with_known_spellings(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, inventory, TERM)
-        for one in requests:
-            program_id = programs.setdefault(one.program, len(programs) + 1)
-            driver.do(Reserve(one.transaction_id, 1, "Artes", program_id, one.program, TERM, 1, 0, fit=one.fit))
-            driver.do(Answer(one.transaction_id, 1, accept=True))
+        for request in requests:
+            program_id = programs.setdefault(request.program, len(programs) + 1)
+            driver.do(
+                Reserve(request.transaction_id, 1, "Artes", program_id, request.program, TERM, 1, 0, fit=request.fit)
+            )
+            driver.do(Answer(request.transaction_id, 1, accept=True))
         return requests, len(list(inventory.confirmed(inventory.terms[TERM])))
 
     return send
@@ -38,25 +40,25 @@ def send():
     [("Art;01", "Art;1"), ("Art;1", "Art;001"), ("Art;A", "Art;a"), ("Art;T01", "Art;t1"), ("0457;1", "457;1.00")],
 )
 def test_a_respelled_section_is_a_retry(send, first, second):
-    sent = send(f"{first};Mo 8-10", f"{first};Mo 9-11")
-    assert sent[1] == 2
-    assert send(f"{second};Mo 8-10", f"{second};Mo 9-11") == sent
+    first_import = send(f"{first};Mo 8-10", f"{first};Mo 9-11")
+    assert first_import[1] == 2
+    assert send(f"{second};Mo 8-10", f"{second};Mo 9-11") == first_import
 
 
 def test_spellings_in_one_file_are_different_sections(send):
     send("Art;A;Mo 8-10")
     requests, allocations = send("Art;A;Mo 8-10", "Art;a;Mo 8-10")
-    assert ([one.fit.group for one in requests], allocations) == (["A", "a"], 2)
+    assert ([request.fit.group for request in requests], allocations) == (["A", "a"], 2)
     assert send("Art;a;Mo 8-10") == ([requests[1]._replace(line=2)], 2)
 
 
-def test_other_sections_are_not_mistaken_for_it(send):
+def test_sections_with_different_numbers_are_not_treated_as_respellings(send):
     send("Art;1.5;Mo 8-10", "Law;10;Mo 8-10")
     assert send("Art;1.05;Mo 8-10", "Law;1;Mo 8-10")[1] == 4
 
 
 def test_an_edited_row_keeps_the_known_spelling_and_is_sent_once(send):
     send("Art;01;Mo 8-10")
-    edited = send("Art;1;Tu 8-10")
-    assert (edited[0][0].fit.group, edited[1]) == ("01", 2)
-    assert send("Art;1;Tu 8-10") == send("Art;01;Tu 8-10") == edited
+    edited_import = send("Art;1;Tu 8-10")
+    assert (edited_import[0][0].fit.group, edited_import[1]) == ("01", 2)
+    assert send("Art;1;Tu 8-10") == send("Art;01;Tu 8-10") == edited_import

@@ -33,7 +33,7 @@ def test_weekly_times_are_not_dates(text):
     ("Oct 14 2027 10-12", YEAR, "outside"), ("Oct 14 10-12, Fr 8-10", YEAR, "not_one_date"),
     ("until Oct 14 10-12", YEAR, "not_one_date"),
 ])  # fmt: skip
-def test_a_doubtful_date_is_refused(text, calendar, code):
+def test_ambiguous_or_invalid_date_is_refused(text, calendar, code):
     with pytest.raises(UnbookableDate) as raised:
         parse_single_date(text, calendar)
     assert raised.value.code == code

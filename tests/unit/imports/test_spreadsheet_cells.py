@@ -23,11 +23,11 @@ def read_file(data, **options):
     return read_requests(data, "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
 
 
-def notes(found, code):
-    return [note.lines for note in found.notes if note.code == code]
+def notes(result, code):
+    return [note.lines for note in result.notes if note.code == code]
 
 
-def formatted(rows, *cells):
+def workbook_with_formats(rows, *cells):
     """Return a workbook with additional cells, each given as its address, number and number format."""
 
     def change(book, sheet):
@@ -40,12 +40,12 @@ def formatted(rows, *cells):
 def ods_with(rows, *replacements):
     """Return an ODS file after replacing parts of its XML."""
     file = BytesIO()
-    with ZipFile(BytesIO(open_document(*rows))) as old, ZipFile(file, "w") as new:
-        for name in old.namelist():
-            text = old.read(name).decode()
-            for before, after in replacements:
-                text = text.replace(before, after)
-            new.writestr(name, text)
+    with ZipFile(BytesIO(open_document(*rows))) as source, ZipFile(file, "w") as target:
+        for name in source.namelist():
+            xml = source.read(name).decode()
+            for old_xml, new_xml in replacements:
+                xml = xml.replace(old_xml, new_xml)
+            target.writestr(name, xml)
     return file.getvalue()
 
 
@@ -57,12 +57,12 @@ def test_room_names_keep_their_number_format_and_seats_do_not():
     }  # fmt: skip
     cells = [(f"A{line}", *cell) for line, cell in enumerate(names.values(), 2)]
     cells += [(f"B{line}", 30, '0 "seats"') for line in range(2, len(names) + 2)]
-    found = read_rooms(formatted([["Room", "Seats"]], *cells))
-    assert [(room.id, room.seats) for room in found.rooms] == [(name, 30) for name in names]
+    result = read_rooms(workbook_with_formats([["Room", "Seats"]], *cells))
+    assert [(room.id, room.seats) for room in result.rooms] == [(name, 30) for name in names]
 
 
-def test_a_formatted_zero_still_means_no():
-    data = formatted([["Room", "Projector"], ["A"], ["B"]], ("B2", 0, "0.00"), ("B3", 1, "0.00"))
+def test_formatted_zero_in_a_feature_column_means_absent():
+    data = workbook_with_formats([["Room", "Projector"], ["A"], ["B"]], ("B2", 0, "0.00"), ("B3", 1, "0.00"))
     assert [room.labels for room in read_rooms(data, columns="room,projector").rooms] == [(), ("projector",)]
 
 
@@ -71,7 +71,7 @@ def test_a_formatted_zero_still_means_no():
 )
 def test_a_meeting_may_end_at_midnight(start, end, code):
     rows = [["Course", "Section", "Day", "Start", "End"], ["Astronomy", "", "Mo"]]
-    data = formatted(rows, ("B2", 1, "00"), ("D2", start, code), ("E2", end, code))
+    data = workbook_with_formats(rows, ("B2", 1, "00"), ("D2", start, code), ("E2", end, code))
     assert sections(read_file(data)) == [("Astronomy", "01", "MO 22:00-24:00")]
 
 
@@ -81,9 +81,9 @@ def test_an_error_cell_is_named_in_any_column_that_is_used():
             sheet.write_formula(address, "=1/0", None, error)
 
     rows = [["Course", "Students", "Hours", "Needs", "Teacher"], *([name, 30, "Mo 8-10"] for name in "ABCD")]
-    found = read_file(workbook(rows, change=change))
-    assert [wish.program for wish in found.requests] == ["D"]
-    assert [row.why[0].about for row in found.left_out] == [
+    result = read_file(workbook(rows, change=change))
+    assert [request.program for request in result.requests] == ["D"]
+    assert [row.why[0].about for row in result.left_out] == [
         ("seats", "#N/A", "B2"), ("hours", "#REF!", "C3"), ("needs", "#VALUE!", "D4")
     ]  # fmt: skip
 
@@ -94,7 +94,7 @@ def test_an_error_in_a_csv_file_is_not_a_name(error):
     assert f"cell B3 is the spreadsheet error {error}" in str(problem)
 
 
-def test_formats_errors_and_hidden_rows_of_an_ods_file():
+def test_ods_number_formats_error_cells_and_hidden_rows_are_read():
     calc = "urn:org:documentfoundation:names:experimental:calc:xmlns:calcext:1.0"
     data = ods_with(
         [["Room", "Seats"], ["1,10", "30"], ["B", "#N/A"]],
@@ -103,22 +103,22 @@ def test_formats_errors_and_hidden_rows_of_an_ods_file():
         ('<table:table-row><table:table-cell office:value-type="float"',
          '<table:table-row table:visibility="filter"><table:table-cell office:value-type="float"'),
     )  # fmt: skip
-    found = read_rooms(data)
-    assert [room.id for room in found.rooms] == ["1.10"]
-    assert notes(found, "hidden_rooms") == [(2,)]
-    assert [problem.about for problem in found.problems] == [("seats", "#N/A", "B3")]
+    result = read_rooms(data)
+    assert [room.id for room in result.rooms] == ["1.10"]
+    assert notes(result, "hidden_rooms") == [(2,)]
+    assert [problem.about for problem in result.problems] == [("seats", "#N/A", "B3")]
 
 
 def test_missing_enrollments_get_one_note():
-    found = read("Course;Students;Hours\nA;;Mo 8-10\nB;n/a;Mo 8-10\nC;30;Mo 8-10\nD;;\n")
-    assert notes(found, "no_enrollment") == [(2, 3)]
+    result = read("Course;Students;Hours\nA;;Mo 8-10\nB;n/a;Mo 8-10\nC;30;Mo 8-10\nD;;\n")
+    assert notes(result, "no_enrollment") == [(2, 3)]
     assert notes(read("Course;Hours\nA;Mo 8-10\n"), "no_enrollment") == []
 
 
-@pytest.mark.parametrize("written", ["1,200", "1.200", "1 200", "1\u202f200", "1'200"])
-def test_seats_may_have_a_thousands_separator(written):
-    assert [room.seats for room in read_rooms(f"Room;Seats\nA;{written}\nB;40\n".encode()).rooms] == [1200, 40]
-    assert read(f"Course;Students\nA;{written}\n").requests[0].fit.seats == 1200
+@pytest.mark.parametrize("text", ["1,200", "1.200", "1 200", "1\u202f200", "1'200"])
+def test_seats_may_have_a_thousands_separator(text):
+    assert [room.seats for room in read_rooms(f"Room;Seats\nA;{text}\nB;40\n".encode()).rooms] == [1200, 40]
+    assert read(f"Course;Students\nA;{text}\n").requests[0].fit.seats == 1200
 
 
 def test_decimals_are_not_taken_for_thousands():
@@ -129,8 +129,8 @@ def test_decimals_are_not_taken_for_thousands():
 
 def test_joiners_are_kept_in_words_and_other_invisible_characters_are_dropped():
     persian, malayalam = "برنامه\u200cنویسی", "അവന്\u200d"
-    written = [persian, malayalam, "Algebra\u200b", "\u200fBio\u00adlogy\u200d"]
-    names = [wish.program for wish in read("Course;Seats\n" + "".join(f"{name};5\n" for name in written)).requests]
+    text = [persian, malayalam, "Algebra\u200b", "\u200fBio\u00adlogy\u200d"]
+    names = [request.program for request in read("Course;Seats\n" + "".join(f"{name};5\n" for name in text)).requests]
     assert names == [persian, malayalam, "Algebra", "Biology"]
     assert all(map(is_name, names))
     assert not any(map(is_name, ["a\u200cb", f"\u200c{persian}", "ب\u200c\u200cن", "ب \u200cن"]))
@@ -154,7 +154,7 @@ def test_exported_names_are_read_back(tmp_path):
     assert list(load_catalog(tmp_path / "catalog.csv").ids) == names
 
 
-def test_text_that_another_program_protected_is_read():
+def test_cell_written_as_a_quoted_formula_is_read_as_text():
     assert sections(read('Course;Section;Hours\nA;="01";Mo 8-10\n'))[0][1] == "01"
 
 
@@ -169,7 +169,7 @@ def test_exported_allocations_request_the_same_numbers_of_rooms(hours):
         ("D", "d", ["Aula Magna", "101"], [], [], None, hours, []),
         ("Released", "e", ["102"], [], [], 1_800_000_000_000_000, hours, []),
     ])  # fmt: skip
-    found = read(file.getvalue())
-    assert [wish[3:6] for wish in found.requests] == [("A", 2, 2), ("B", 1, 0), ("C", 0, 1), ("D", 2, 0)]
-    assert notes(found, "one_room") == [(4,)]
-    assert not hours or list(week_texts(found.requests[0].fit.weeks)) == weeks
+    result = read(file.getvalue())
+    assert [request[3:6] for request in result.requests] == [("A", 2, 2), ("B", 1, 0), ("C", 0, 1), ("D", 2, 0)]
+    assert notes(result, "one_room") == [(4,)]
+    assert not hours or list(week_texts(result.requests[0].fit.weeks)) == weeks

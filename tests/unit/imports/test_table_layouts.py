@@ -14,14 +14,14 @@ from tests.unit.imports.test_spreadsheet_cells import notes, read_file
 FACULTIES = {1: "Ingeniería", 2: "Ciencias"}
 
 
-def programs(found):
-    return [wish.program for wish in found.requests]
+def programs(result):
+    return [request.program for request in result.requests]
 
 
 @pytest.mark.parametrize("titles", ["Subj,#", "Subject,No.", "Dept,Num", "Subject,Course ID", "Subj,Cat #"])
 def test_a_number_after_a_subject_code_is_part_of_the_course(titles):
-    found = read(f"{titles},Title,Sec,Days,Time\nBIOL,1400,Cells,A,MW,8-9\nBIOL,2300,Genes,A,TR,8-9\n")
-    assert programs(found) == ["BIOL 1400", "BIOL 2300"]
+    result = read(f"{titles},Title,Sec,Days,Time\nBIOL,1400,Cells,A,MW,8-9\nBIOL,2300,Genes,A,TR,8-9\n")
+    assert programs(result) == ["BIOL 1400", "BIOL 2300"]
 
 
 def test_the_course_number_need_not_follow_the_subject():
@@ -34,10 +34,10 @@ def test_row_numbers_are_not_part_of_the_course(text):
 
 
 def test_registration_numbers_decide_which_rows_belong_together():
-    found = read("CRN,Title,Hours\n901,Art,Mo 8-9\n902,Art,Tu 8-9\n901,Art,We 8-9\n")
-    assert [hours for *_, hours in sections(found)] == ["MO 08:00-09:00, WE 08:00-09:00", "TU 08:00-09:00"]
+    result = read("CRN,Title,Hours\n901,Art,Mo 8-9\n902,Art,Tu 8-9\n901,Art,We 8-9\n")
+    assert [hours for *_, hours in sections(result)] == ["MO 08:00-09:00, WE 08:00-09:00", "TU 08:00-09:00"]
     assert len(read("CRN,Course,Sec,Hours\n901,Art,A,Mo 8-9\n902,Art,A,Tu 8-9\n").requests) == 2
-    assert found.requests[1].transaction_id == read("Course,Hours\nArt,Tu 8-9\n").requests[0].transaction_id
+    assert result.requests[1].transaction_id == read("Course,Hours\nArt,Tu 8-9\n").requests[0].transaction_id
 
 
 @pytest.mark.parametrize("hours", ["Tu 8-9", "Mo 8-9"])
@@ -56,8 +56,8 @@ def test_a_college_is_the_faculty_only_without_a_default(title):
 
 
 def test_a_faculty_column_of_teachers_is_ignored():
-    found = read("Course,Faculty,Sec,Hours\nArt,ABC,1,Mo 8-9\nArt,XYZ,1,Tu 8-9\n")
-    assert (len(found.requests), notes(found, "teachers")) == (1, [()])
+    result = read("Course,Faculty,Sec,Hours\nArt,ABC,1,Mo 8-9\nArt,XYZ,1,Tu 8-9\n")
+    assert (len(result.requests), notes(result, "teachers")) == (1, [()])
     misspelled = read("Course,Faculty,Hours\nArt,Ingeniería,Mo 8-9\nLaw,Ingeneria,Tu 8-9\n")
     assert [row.why[0].code for row in misspelled.left_out] == ["bad_faculty"]
 
@@ -71,22 +71,22 @@ def test_a_faculty_column_of_teachers_is_ignored():
     ],
 )
 def test_a_missing_column_is_named(text, code, columns):
-    with pytest.raises(InvalidImportFile) as invalid:
+    with pytest.raises(InvalidImportFile) as raised:
         read_requests(text.encode(), "T", FACULTIES)
-    assert (invalid.value.diagnostic.code, invalid.value.columns) == (code, columns)
+    assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)
 
 
 def test_days_without_times_are_reported():
     assert notes(read("Course,Seats,Days\nArt,20,MWF\n"), "no_times") == [()]
 
 
-def test_totals_request_nothing():
-    found = read(
+def test_total_rows_are_skipped():
+    result = read(
         "Program;Classrooms;Labs\nCivil;2;1\nMining;1;0\nEngineering Total;3;1\nArt;1;0\nTotal Art;1;0\n"
         "Law;2;0\nTotal Quality Management;2;0\nSuma;4;0\n-----;;\nGRAND TOTAL:;8;1\n"
     )
-    assert programs(found) == ["Civil", "Mining", "Art", "Law", "Total Quality Management"]
-    assert notes(found, "total") == [(4, 6, 9, 11)]
+    assert programs(result) == ["Civil", "Mining", "Art", "Law", "Total Quality Management"]
+    assert notes(result, "total") == [(4, 6, 9, 11)]
     assert len(read_rooms(b"Room;Seats\n101;30\nGrand total;30\nTotale;30\n").rooms) == 1
 
 
@@ -102,9 +102,9 @@ def test_totals_request_nothing():
     ],
 )
 def test_a_repeated_lecture_counts_once_and_parallel_classes_do_not(title, cells, requests):
-    found = read(f"{title};Course;Hours\n" + "".join(f"{cell};French;Th 8-10\n" for cell in cells))
-    assert len(found.requests) == requests
-    assert notes(found, "equal" if requests == 1 else "repeated") == [(3,)]
+    result = read(f"{title};Course;Hours\n" + "".join(f"{cell};French;Th 8-10\n" for cell in cells))
+    assert len(result.requests) == requests
+    assert notes(result, "equal" if requests == 1 else "repeated") == [(3,)]
 
 
 def merged(rows, *ranges):
@@ -117,10 +117,10 @@ def merged(rows, *ranges):
 
 def test_a_course_on_two_merged_lines_is_one_request():
     rows = [["Course", "Students", "Hours"], ["(VIRTUAL)", 30, "Mo 7-10"], ["Quality"], ["Security", 30, "Tu 9-11"]]
-    found = read_file(merged(rows, (1, 2, 1), (1, 2, 2)))
-    assert programs(found) == ["(VIRTUAL) Quality", "Security"]
-    assert list(found.source_rows.values()) == [[("Hoja1", 2), ("Hoja1", 3)], [("Hoja1", 4)]]
-    assert notes(found, "continued") == [(3,)]
+    result = read_file(merged(rows, (1, 2, 1), (1, 2, 2)))
+    assert programs(result) == ["(VIRTUAL) Quality", "Security"]
+    assert list(result.source_rows.values()) == [[("Hoja1", 2), ("Hoja1", 3)], [("Hoja1", 4)]]
+    assert notes(result, "continued") == [(3,)]
 
 
 def test_a_second_teacher_is_not_a_second_request():
@@ -129,26 +129,26 @@ def test_a_second_teacher_is_not_a_second_request():
 
 
 def test_courses_that_share_a_merged_time_stay_separate():
-    found = read_file(merged([["Hours", "Course"], ["Mo 8-10", "Art"], ["", "Law"]], (1, 2, 0)))
-    assert (programs(found), notes(found, "shared_cells")) == (["Art", "Law"], [(3,)])
+    result = read_file(merged([["Hours", "Course"], ["Mo 8-10", "Art"], ["", "Law"]], (1, 2, 0)))
+    assert (programs(result), notes(result, "shared_cells")) == (["Art", "Law"], [(3,)])
 
 
-def test_hidden_rows_request_nothing():
+def test_hidden_rows_are_skipped():
     def hide(_, sheet):
         sheet.set_row(0, options={"hidden": True})
         sheet.set_row(2, options={"hidden": True})
         sheet.set_row(3, 0)
 
-    found = read_file(workbook([["Course", "Seats"], ["Art", 9], ["Canceled", 9], ["Flat", 9]], change=hide))
-    assert (programs(found), notes(found, "hidden")) == (["Art"], [(3, 4)])
+    result = read_file(workbook([["Course", "Seats"], ["Art", 9], ["Canceled", 9], ["Flat", 9]], change=hide))
+    assert (programs(result), notes(result, "hidden")) == (["Art"], [(3, 4)])
 
 
-def test_a_section_remembers_all_of_its_rows():
+def test_section_records_all_of_its_source_rows():
     header = ["Course", "Sec", "Hours", "Weeks"]
     north = [header, ["Art", "A", "Mo 8-9", "1-4"], ["Law", "A", "Mo 8-9"], ["Art", "A", "Mo 8-9", "5-8"]]
     south = [header, ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "Wed 8-9", "1-8"]]
-    found = read_file(workbook(north, south, names="N,S"), sheets=["N", "S"])
-    assert [found.source_rows[wish.transaction_id] for wish in found.requests] == [
+    result = read_file(workbook(north, south, names="N,S"), sheets=["N", "S"])
+    assert [result.source_rows[request.transaction_id] for request in result.requests] == [
         [("N", 2), ("N", 4), ("S", 2), ("S", 3), ("S", 4)], [("N", 3)]
     ]  # fmt: skip
     assert list(read("Course;Hours\nArt;Mo 8-9\n").source_rows.values()) == [[(None, 2)]]
@@ -161,13 +161,13 @@ def test_sheets_with_the_same_columns_are_named_and_can_be_read_together():
         [["Lecture", "Room", "Seats"], ["Art", "N1", 25]],
         names="South,North,Timetable",
     )
-    found = read_rooms(data)
-    assert ([room.id for room in found.rooms], found.similar_sheets) == (["N1", "N2"], ["South"])
-    found = read_rooms(data, sheets=["*"])
-    assert [room[:4] for room in found.rooms] == [
+    result = read_rooms(data)
+    assert ([room.id for room in result.rooms], result.similar_sheets) == (["N1", "N2"], ["South"])
+    result = read_rooms(data, sheets=["*"])
+    assert [room[:4] for room in result.rooms] == [
         ("S1", "lab", "South", 20), ("N1", "classroom", "North", 30), ("N2", "classroom", "North", 30)
     ]  # fmt: skip
-    assert [note.about for note in found.notes if "sheets" in note.code] == [("South, North", "Timetable")]
+    assert [note.about for note in result.notes if "sheets" in note.code] == [("South, North", "Timetable")]
     assert not read_rooms(data, sheets=["North"]).similar_sheets
 
 

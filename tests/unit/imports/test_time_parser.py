@@ -1,4 +1,4 @@
-"""Hours are read as people write them, and what may mean two things is refused."""
+"""Meeting times are parsed as people write them, and ambiguous ones are refused."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.meeting_times import hour_texts, hours_in_short, hours_of
 
 
-def read(cell: str, *others: str) -> str:
-    """What a cell says in a column with the others."""
-    return ", ".join(hour_texts(MeetingTimeParser([cell, *others]).read(cell)))
+def read(cell: str, *other_cells: str) -> str:
+    """Parse a cell in a column that also contains `other_cells`."""
+    return ", ".join(hour_texts(MeetingTimeParser([cell, *other_cells]).read(cell)))
 
 
 @pytest.mark.parametrize(
-    ("typed", "understood"),
+    ("cell", "expected"),
     [
         ("LMi 8-10", "MO 08:00-10:00, WE 08:00-10:00"),
         ("Lunes y miércoles 8-10", "MO 08:00-10:00, WE 08:00-10:00"),
@@ -46,12 +46,12 @@ def read(cell: str, *others: str) -> str:
         ("MO 05:00-06:00, SU 22:00-24:00", "MO 05:00-06:00, SU 22:00-24:00"),
     ],
 )
-def test_hours_as_people_write_them(typed: str, understood: str) -> None:
-    assert read(typed) == understood
+def test_common_ways_of_writing_meeting_times_are_parsed(cell: str, expected: str) -> None:
+    assert read(cell) == expected
 
 
 @pytest.mark.parametrize(
-    ("typed", "sentence"),
+    ("cell", "message"),
     [
         ("LMV 8-10", "M may be Monday, martes or miércoles: write Mo, Ma or Mi"),
         ("Seg-Qua 8-10", "seg-qua may mean two days or a range of days: list the days without a dash"),
@@ -76,13 +76,13 @@ def test_hours_as_people_write_them(typed: str, understood: str) -> None:
         ("M-F 8-9, M-F 10-11, M-F 12-13, M-F 14-15, M-F 16-17", "more than 21 meetings a week"),
     ],
 )
-def test_what_may_mean_two_things_is_refused(typed: str, sentence: str) -> None:
-    with pytest.raises(TimeParseError) as unclear:
-        read(typed)
-    assert str(unclear.value) == sentence
+def test_ambiguous_or_invalid_meeting_times_are_refused(cell: str, message: str) -> None:
+    with pytest.raises(TimeParseError) as raised:
+        read(cell)
+    assert str(raised.value) == message
 
 
-def test_a_column_tells_what_one_cell_leaves_open() -> None:
+def test_other_cells_in_the_column_resolve_an_ambiguous_cell() -> None:
     assert read("M 8-10", "TTh 8-10") == "MO 08:00-10:00"
     assert (read("Do 8-10", "Lu 8-10"), read("Do 8-10", "Di 8-10")) == ("SU 08:00-10:00", "TH 08:00-10:00")
     assert read("Seg-Qua 8-10", "Seg-Ter-Qua 8-10") == "MO 08:00-10:00, WE 08:00-10:00"
@@ -93,9 +93,9 @@ def test_a_column_tells_what_one_cell_leaves_open() -> None:
         read("W 6:00-8:50", "TTh 2:00-3:15")
 
 
-def test_whatever_is_exported_is_read_again() -> None:
+def test_exported_meeting_times_can_be_parsed_again() -> None:
     texts = [f"{day} {hour:02d}:00-{hour + 1:02d}:55" for day in ("MO", "TH", "SU") for hour in range(0, 21, 3)]
     assert read(", ".join(texts)) == ", ".join(hour_texts(hours_of(texts)))
-    short = hours_in_short(hours_of(texts))
-    assert short.startswith("MO TH SU 00:00-01:55, MO TH SU 03:00-04:55")
-    assert read(short, "TTh 2:00-3:15") == read(", ".join(texts))
+    short_form = hours_in_short(hours_of(texts))
+    assert short_form.startswith("MO TH SU 00:00-01:55, MO TH SU 03:00-04:55")
+    assert read(short_form, "TTh 2:00-3:15") == read(", ".join(texts))

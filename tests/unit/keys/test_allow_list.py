@@ -1,4 +1,4 @@
-"""Who is let in: what is in the files now, and nobody where there is a doubt."""
+"""The allow-list reflects the current key files, and admits no key that is in doubt."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from nodes.keys.public_keys import (
 )
 from nodes.rooms.principals import WITNESS, Principal, faculty, server
 
-OWNER, ANOTHER, OTHER_GROUP = 54_321, 12_345, 12_345
+OWNER, OTHER_USER, OTHER_GROUP = 54_321, 12_345, 12_345
 EARLY, LATE = "2026-01-31T12:00:00Z", "2026-01-31T12:00:01Z"
 
 
@@ -34,143 +34,143 @@ def path_of(directory: Path, public: PublicKeys) -> Path:
     return allowed_directory(directory) / public_name(public)
 
 
-def test_a_key_is_let_in_and_out_by_its_file(tmp_path: Path) -> None:
+def test_adding_or_removing_a_key_file_takes_effect_on_refresh(tmp_path: Path) -> None:
     key = allow(tmp_path, server("a"))
-    allowed = AllowList(tmp_path)
-    assert allowed.principal_of(key.curve) == server("a")
-    assert allowed.is_allowed(server("a"), key.fingerprint)
-    assert not allowed.is_allowed(server("b"), key.fingerprint)
-    assert not allowed.refresh()
+    allow_list = AllowList(tmp_path)
+    assert allow_list.principal_of(key.curve) == server("a")
+    assert allow_list.is_allowed(server("a"), key.fingerprint)
+    assert not allow_list.is_allowed(server("b"), key.fingerprint)
+    assert not allow_list.refresh()
 
-    other = allow(tmp_path, faculty(3))
-    assert allowed.principal_of(other.curve) is None
-    assert allowed.refresh()
-    assert allowed.all() == (other, key)
+    other_key = allow(tmp_path, faculty(3))
+    assert allow_list.principal_of(other_key.curve) is None
+    assert allow_list.refresh()
+    assert allow_list.all() == (other_key, key)
 
     remove_allowed(tmp_path, server("a"))
-    assert allowed.refresh()
-    assert allowed.principal_of(key.curve) is None
-    assert not allowed.is_allowed(server("a"), key.fingerprint)
-    assert (allowed.all(), allowed.problems) == ((other,), ())
+    assert allow_list.refresh()
+    assert allow_list.principal_of(key.curve) is None
+    assert not allow_list.is_allowed(server("a"), key.fingerprint)
+    assert (allow_list.all(), allow_list.problems) == ((other_key,), ())
 
 
 def test_the_newest_key_of_several_is_the_one_created_last(tmp_path: Path) -> None:
-    late = allow(tmp_path, WITNESS, LATE)
+    late_key = allow(tmp_path, WITNESS, LATE)
     allow(tmp_path, WITNESS)
-    allowed = AllowList(tmp_path)
-    assert allowed.newest(WITNESS) == late
-    same = allow(tmp_path, WITNESS, LATE)
-    allowed.refresh()
-    assert allowed.newest(WITNESS) == max(late, same, key=lambda public: public.fingerprint)
-    assert len([public for public in allowed.all() if public.principal == WITNESS]) == 3
-    assert allowed.newest(server("a")) is None
+    allow_list = AllowList(tmp_path)
+    assert allow_list.newest(WITNESS) == late_key
+    tied_key = allow(tmp_path, WITNESS, LATE)
+    allow_list.refresh()
+    assert allow_list.newest(WITNESS) == max(late_key, tied_key, key=lambda public: public.fingerprint)
+    assert len([public for public in allow_list.all() if public.principal == WITNESS]) == 3
+    assert allow_list.newest(server("a")) is None
 
 
-def test_without_a_directory_nobody_is_let_in_until_there_is_one(tmp_path: Path) -> None:
-    allowed = AllowList(tmp_path)
-    assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed is missing; no keys are allowed",)
+def test_missing_directory_allows_no_key_until_it_is_created(tmp_path: Path) -> None:
+    allow_list = AllowList(tmp_path)
+    assert allow_list.all() == ()
+    assert allow_list.problems == (f"{tmp_path}/allowed is missing; no keys are allowed",)
     key = allow(tmp_path, WITNESS)
-    assert allowed.refresh()
-    assert (allowed.principal_of(key.curve), len(allowed.problems)) == (WITNESS, 0)
+    assert allow_list.refresh()
+    assert (allow_list.principal_of(key.curve), len(allow_list.problems)) == (WITNESS, 0)
     path_of(tmp_path, key).unlink()
     allowed_directory(tmp_path).rmdir()
-    assert allowed.refresh()
-    assert allowed.principal_of(key.curve) is None
+    assert allow_list.refresh()
+    assert allow_list.principal_of(key.curve) is None
 
 
-def test_a_key_named_for_two_principals_speaks_for_neither_until_one_is_revoked(tmp_path: Path) -> None:
+def test_key_listed_for_two_principals_is_ignored_until_one_is_revoked(tmp_path: Path) -> None:
     key = allow(tmp_path, faculty(1))
-    allowed = AllowList(tmp_path)
+    allow_list = AllowList(tmp_path)
     save_allowed(tmp_path, key._replace(principal=faculty(2)))
-    assert allowed.refresh()
-    assert allowed.principal_of(key.curve) is None
-    assert allowed.newest(faculty(1)) is None
-    assert allowed.problems == (
+    assert allow_list.refresh()
+    assert allow_list.principal_of(key.curve) is None
+    assert allow_list.newest(faculty(1)) is None
+    assert allow_list.problems == (
         f"key {key.fingerprint} is ignored because it has several principals: faculty:1, faculty:2",
     )
     remove_allowed(tmp_path, faculty(2))
-    assert allowed.refresh()
-    assert (allowed.principal_of(key.curve), len(allowed.problems)) == (faculty(1), 0)
+    assert allow_list.refresh()
+    assert (allow_list.principal_of(key.curve), len(allow_list.problems)) == (faculty(1), 0)
 
 
-def test_a_file_that_is_wrong_is_told_and_skipped_and_read_again_once_it_is_right(tmp_path: Path) -> None:
-    good, bad = allow(tmp_path, server("a")), allow(tmp_path, server("b"))
-    text = path_of(tmp_path, bad).read_text()
-    allowed = AllowList(tmp_path)
-    path_of(tmp_path, bad).write_text(text.replace("server:b", "server:"))
+def test_invalid_key_file_is_reported_and_skipped_until_it_is_fixed(tmp_path: Path) -> None:
+    good_key, bad_key = allow(tmp_path, server("a")), allow(tmp_path, server("b"))
+    text = path_of(tmp_path, bad_key).read_text()
+    allow_list = AllowList(tmp_path)
+    path_of(tmp_path, bad_key).write_text(text.replace("server:b", "server:"))
     os.mkfifo(allowed_directory(tmp_path) / "pipe.toml")
     (allowed_directory(tmp_path) / "dangling.toml").symlink_to("nowhere")
     (allowed_directory(tmp_path) / ".server-c.toml.new").write_text("half of one")
-    assert allowed.refresh()
-    assert allowed.all() == (good,)
-    assert len(allowed.problems) == 3
-    assert not allowed.refresh()
+    assert allow_list.refresh()
+    assert allow_list.all() == (good_key,)
+    assert len(allow_list.problems) == 3
+    assert not allow_list.refresh()
 
-    path_of(tmp_path, bad).write_text(text)
-    assert allowed.refresh()
-    assert set(allowed.all()) == {good, bad}
-    assert len(allowed.problems) == 2
+    path_of(tmp_path, bad_key).write_text(text)
+    assert allow_list.refresh()
+    assert set(allow_list.all()) == {good_key, bad_key}
+    assert len(allow_list.problems) == 2
 
 
-def test_a_file_under_another_name_is_not_let_in(tmp_path: Path) -> None:
-    """A key would otherwise outlive its revocation."""
+def test_key_file_with_the_wrong_name_is_ignored(tmp_path: Path) -> None:
+    """Revocation finds files by name, so a renamed file would survive it."""
     key = allow(tmp_path, WITNESS)
     path_of(tmp_path, key).rename(allowed_directory(tmp_path) / "witness.toml")
-    allowed = AllowList(tmp_path)
-    assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed/witness.toml must be named {public_name(key)}",)
+    allow_list = AllowList(tmp_path)
+    assert allow_list.all() == ()
+    assert allow_list.problems == (f"{tmp_path}/allowed/witness.toml must be named {public_name(key)}",)
 
 
 @pytest.mark.parametrize("mode", [0o646, 0o664])
-def test_a_file_that_others_can_write_lets_nobody_in(tmp_path: Path, mode: int) -> None:
+def test_key_file_writable_by_other_users_is_ignored(tmp_path: Path, mode: int) -> None:
     key = allow(tmp_path, WITNESS)
-    allowed = AllowList(tmp_path)
+    allow_list = AllowList(tmp_path)
     path_of(tmp_path, key).chmod(mode)
-    assert allowed.refresh()
-    assert allowed.all() == ()
-    assert allowed.problems[0].startswith(f"{path_of(tmp_path, key)} is writable by other users")
+    assert allow_list.refresh()
+    assert allow_list.all() == ()
+    assert allow_list.problems[0].startswith(f"{path_of(tmp_path, key)} is writable by other users")
     path_of(tmp_path, key).chmod(0o644)
-    assert allowed.refresh()
-    assert allowed.all() == (key,)
+    assert allow_list.refresh()
+    assert allow_list.all() == (key,)
 
 
 @pytest.mark.parametrize("place", [".", "allowed", "..", "../.."])
 @pytest.mark.parametrize("mode", [0o775, 0o757])
-def test_what_happens_where_others_can_write_is_not_followed_until_that_is_mended(
+def test_changes_under_a_directory_writable_by_others_are_ignored_until_it_is_fixed(
     tmp_path: Path, place: str, mode: int
 ) -> None:
     directory = tmp_path / "c" / "keys"
     key = allow(directory, WITNESS)
-    allowed = AllowList(directory)
+    allow_list = AllowList(directory)
     path = (directory / place).resolve()
     path.chmod(mode)
     if os.geteuid() == 0:
         os.chown(path, -1, OTHER_GROUP)
-    planted = allow(directory, server("a"))
+    planted_key = allow(directory, server("a"))
     path_of(directory, key).unlink()
-    path.chmod(mode)  # to let a key in gives `allowed` its mode back
-    assert not allowed.refresh()
-    assert allowed.all() == (key,)
-    assert (len(allowed.problems), f"chmod go-w {path}" in allowed.problems[0]) == (1, True)
-    assert AllowList(directory).all() == (), "nor is it believed at the start"
+    path.chmod(mode)  # allowing a key resets the mode of `allow_list`
+    assert not allow_list.refresh()
+    assert allow_list.all() == (key,)
+    assert (len(allow_list.problems), f"chmod go-w {path}" in allow_list.problems[0]) == (1, True)
+    assert AllowList(directory).all() == (), "a new allow-list must trust no key"
     path.chmod(0o755)
-    assert allowed.refresh()
-    assert (allowed.all(), allowed.problems) == ((planted,), ())
+    assert allow_list.refresh()
+    assert (allow_list.all(), allow_list.problems) == ((planted_key,), ())
 
 
-def test_a_sticky_directory_above_is_nobodys_way_in(tmp_path: Path) -> None:
+def test_world_writable_parent_with_the_sticky_bit_is_accepted(tmp_path: Path) -> None:
     key = allow(tmp_path / "c", WITNESS)
     tmp_path.chmod(0o1777)
     assert AllowList(tmp_path / "c").all() == (key,)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change a file's owner")
 @pytest.mark.parametrize("place", ["file", "allowed", "keys"])
-def test_what_another_user_owns_lets_nobody_in(
+def test_key_file_or_directory_owned_by_another_user_is_ignored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, place: str
 ) -> None:
-    """But root acts for the owner of the directory."""
+    """When running as root, the owner of the keys directory counts as the current user."""
     directory = tmp_path / "keys"
     key = allow(directory, WITNESS)
     for path in (directory, allowed_directory(directory), path_of(directory, key)):
@@ -179,33 +179,31 @@ def test_what_another_user_owns_lets_nobody_in(
     monkeypatch.setattr(os, "geteuid", lambda: OWNER)
     assert AllowList(directory).all() == (key,)
     path = {"file": path_of(directory, key), "allowed": allowed_directory(directory), "keys": directory}[place]
-    os.chown(path, ANOTHER, -1)
-    allowed = AllowList(directory)
-    assert allowed.all() == ()
-    assert allowed.problems[0].startswith(f"{path} belongs to another user (id {ANOTHER})")
+    os.chown(path, OTHER_USER, -1)
+    allow_list = AllowList(directory)
+    assert allow_list.all() == ()
+    assert allow_list.problems[0].startswith(f"{path} belongs to another user (id {OTHER_USER})")
 
 
 def test_an_unchanged_file_is_not_read_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for i in range(5):
         allow(tmp_path, faculty(i))
-    allowed = AllowList(tmp_path)
-    fresh = allow(tmp_path, faculty(7))
-    opened: list[str] = []
-    real = os.open
+    allow_list = AllowList(tmp_path)
+    new_key = allow(tmp_path, faculty(7))
+    opened_files: list[str] = []
+    real_open = os.open
 
-    def watched(path: Path, flags: int, mode: int) -> int:
-        opened.append(path.name)
-        return real(path, flags, mode)
+    def recording_open(path: Path, flags: int, mode: int) -> int:
+        opened_files.append(path.name)
+        return real_open(path, flags, mode)
 
-    monkeypatch.setattr(os, "open", watched)
-    assert allowed.refresh()
-    assert not allowed.refresh()
-    assert opened == [public_name(fresh)]
+    monkeypatch.setattr(os, "open", recording_open)
+    assert allow_list.refresh()
+    assert not allow_list.refresh()
+    assert opened_files == [public_name(new_key)]
 
 
-def test_a_file_that_could_not_be_opened_once_is_let_in_as_soon_as_it_can(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_key_file_that_failed_to_open_is_retried_on_refresh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     key = allow(tmp_path, WITNESS)
 
     def no_descriptor_left(path: Path, flags: int, mode: int) -> int:
@@ -213,16 +211,16 @@ def test_a_file_that_could_not_be_opened_once_is_let_in_as_soon_as_it_can(
 
     with monkeypatch.context() as patched:
         patched.setattr(os, "open", no_descriptor_left)
-        allowed = AllowList(tmp_path)
-    assert allowed.problems == (f"{path_of(tmp_path, key)}: Too many open files",)
-    assert allowed.refresh()
-    assert (allowed.all(), len(allowed.problems)) == ((key,), 0)
+        allow_list = AllowList(tmp_path)
+    assert allow_list.problems == (f"{path_of(tmp_path, key)}: Too many open files",)
+    assert allow_list.refresh()
+    assert (allow_list.all(), len(allow_list.problems)) == ((key,), 0)
 
 
-def test_too_many_files_let_nobody_in(tmp_path: Path) -> None:
+def test_too_many_key_files_disable_the_allow_list(tmp_path: Path) -> None:
     allow(tmp_path, WITNESS)
     for i in range(ALLOWED_FILES_MAX):
         (allowed_directory(tmp_path) / f".{i}").touch()
-    allowed = AllowList(tmp_path)
-    assert allowed.all() == ()
-    assert allowed.problems == (f"{tmp_path}/allowed holds more than 10000 files; no keys are allowed",)
+    allow_list = AllowList(tmp_path)
+    assert allow_list.all() == ()
+    assert allow_list.problems == (f"{tmp_path}/allowed holds more than 10000 files; no keys are allowed",)

@@ -1,4 +1,4 @@
-"""Keys and their files: who may read them, what is refused, and that a secret is never shown."""
+"""Key files: permissions, validation, and keeping secrets out of messages."""
 
 from __future__ import annotations
 
@@ -36,18 +36,18 @@ PRINCIPALS = (server("a"), WITNESS, faculty(3), program(3), program(3, 17), prin
 
 
 @pytest.fixture
-def stored(tmp_path: Path) -> SecretKeys:
+def stored_keys(tmp_path: Path) -> SecretKeys:
     keys = new_keys(server("a"), CREATED)
     save_secret(tmp_path, keys)
     return keys
 
 
-def refusal(directory: Path, name: str = "a") -> str:
-    with pytest.raises(KeysError) as refused:
+def load_error(directory: Path, name: str = "a") -> str:
+    with pytest.raises(KeysError) as raised:
         load_secret(directory, server(name))
-    assert "\n" not in str(refused.value)
-    assert refused.value.__context__ is None or refused.value.__suppress_context__
-    return str(refused.value)
+    assert "\n" not in str(raised.value)
+    assert raised.value.__context__ is None or raised.value.__suppress_context__
+    return str(raised.value)
 
 
 def mode(path: Path) -> int:
@@ -55,7 +55,7 @@ def mode(path: Path) -> int:
 
 
 @pytest.mark.parametrize("owner", PRINCIPALS, ids=str)
-def test_what_is_stored_is_read_back(tmp_path: Path, owner: Principal) -> None:
+def test_saved_keys_are_loaded_unchanged(tmp_path: Path, owner: Principal) -> None:
     keys = new_keys(owner, CREATED)
     save_secret(tmp_path, keys)
     save_allowed(tmp_path, keys.public)
@@ -65,96 +65,99 @@ def test_what_is_stored_is_read_back(tmp_path: Path, owner: Principal) -> None:
     assert zmq.curve_public(keys.curve_secret) == keys.public.curve
 
 
-def test_the_fingerprint_is_that_of_the_key_itself() -> None:
-    """RFC 32's example, hashed by hand: sha256sum of its 32 bytes."""
+def test_fingerprint_is_a_hash_of_the_raw_public_key() -> None:
+    """The expected value is the start of sha256sum's output for the key's 32 bytes."""
     keys = new_keys(WITNESS, CREATED).public._replace(curve=z85.encode(bytes(32)))
     assert keys.fingerprint == "66687aadf862bd77"
 
 
-def test_a_secret_is_its_owners_alone_from_the_first_byte_whatever_the_umask(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    made: list[int] = []
-    opened = os.open
+def test_secret_file_is_created_owner_only_regardless_of_umask(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    created_modes: list[int] = []
+    real_open = os.open
 
-    def watched(path: str | Path, flags: int, mode: int = 0o777) -> int:
+    def recording_open(path: str | Path, flags: int, mode: int = 0o777) -> int:
         if flags & os.O_CREAT:
             assert flags & os.O_EXCL
-            made.append(mode)
-        return opened(path, flags, mode)
+            created_modes.append(mode)
+        return real_open(path, flags, mode)
 
-    monkeypatch.setattr(os, "open", watched)
-    before = os.umask(0)
+    monkeypatch.setattr(os, "open", recording_open)
+    old_umask = os.umask(0)
     try:
         save_secret(tmp_path, new_keys(WITNESS, CREATED))
     finally:
-        os.umask(before)
+        os.umask(old_umask)
     path = secret_path(tmp_path, WITNESS)
-    assert (made, mode(path), mode(path.parent)) == ([0o600], 0o600, 0o700)
+    assert (created_modes, mode(path), mode(path.parent)) == ([0o600], 0o600, 0o700)
 
 
-def test_a_public_file_can_be_read_by_everybody_whatever_the_umask(tmp_path: Path) -> None:
-    before = os.umask(0o077)
+def test_public_key_file_is_world_readable_regardless_of_umask(tmp_path: Path) -> None:
+    old_umask = os.umask(0o077)
     try:
         save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
     finally:
-        os.umask(before)
-    allowed = allowed_directory(tmp_path)
-    assert [mode(path) for path in (allowed, *allowed.iterdir())] == [0o755, 0o644]
+        os.umask(old_umask)
+    directory = allowed_directory(tmp_path)
+    assert [mode(path) for path in (directory, *directory.iterdir())] == [0o755, 0o644]
 
 
-@pytest.mark.parametrize("open_to", [0o640, 0o604, 0o601, 0o620])
-def test_a_secret_that_others_have_any_permission_on_is_refused(
-    tmp_path: Path, stored: SecretKeys, open_to: int
+@pytest.mark.parametrize("permissions", [0o640, 0o604, 0o601, 0o620])
+def test_secret_file_accessible_to_other_users_is_refused(
+    tmp_path: Path, stored_keys: SecretKeys, permissions: int
 ) -> None:
-    path = secret_path(tmp_path, stored.principal)
-    path.chmod(open_to)
-    assert refusal(tmp_path).startswith(f"{path} is accessible to other users; run chmod go= {path}")
-    assert exposed_secret(tmp_path, stored.principal) == stored
+    path = secret_path(tmp_path, stored_keys.principal)
+    path.chmod(permissions)
+    assert load_error(tmp_path).startswith(f"{path} is accessible to other users; run chmod go= {path}")
+    assert exposed_secret(tmp_path, stored_keys.principal) == stored_keys
     path.chmod(0o400)
-    assert load_secret(tmp_path, stored.principal) == stored
+    assert load_secret(tmp_path, stored_keys.principal) == stored_keys
     path.parent.chmod(0o755)
-    assert refusal(tmp_path).startswith(f"{path.parent} is accessible to other users")
+    assert load_error(tmp_path).startswith(f"{path.parent} is accessible to other users")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change a file's owner")
 def test_another_users_secret_is_refused_except_to_root(
-    tmp_path: Path, stored: SecretKeys, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, stored_keys: SecretKeys, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path = secret_path(tmp_path, stored.principal)
+    path = secret_path(tmp_path, stored_keys.principal)
     os.chown(path, 12_345, 12_345)
-    assert load_secret(tmp_path, stored.principal) == stored
+    assert load_secret(tmp_path, stored_keys.principal) == stored_keys
     os.chown(path.parent, 54_321, -1)
     monkeypatch.setattr(os, "geteuid", lambda: 54_321)
-    assert refusal(tmp_path) == f"{path} belongs to another user, who can read the secret"
+    assert load_error(tmp_path) == f"{path} belongs to another user, who can read the secret"
 
 
-def test_a_missing_secret_and_one_of_another_principal_are_named(tmp_path: Path, stored: SecretKeys) -> None:
-    assert refusal(tmp_path / "none").endswith("or run `aulario keys new 'server:a'`")
-    assert "secret/server-b.toml is missing; copy it from" in refusal(tmp_path, "b")
+def test_error_names_a_missing_secret_or_one_of_another_principal(tmp_path: Path, stored_keys: SecretKeys) -> None:
+    assert load_error(tmp_path / "none").endswith("or run `aulario keys new 'server:a'`")
+    assert "secret/server-b.toml is missing; copy it from" in load_error(tmp_path, "b")
     secret_path(tmp_path, server("a")).rename(secret_path(tmp_path, server("b")))
-    assert refusal(tmp_path, "b").endswith("server-b.toml holds the keys of server:a, not of server:b")
+    assert load_error(tmp_path, "b").endswith("server-b.toml holds the keys of server:a, not of server:b")
 
 
-def test_a_rotated_secret_replaces_the_old_one_and_leaves_nothing_beside_it(tmp_path: Path, stored: SecretKeys) -> None:
+def test_saving_a_new_secret_replaces_the_old_one_and_removes_temporary_files(
+    tmp_path: Path, stored_keys: SecretKeys
+) -> None:
     (secret_path(tmp_path, server("a")).parent / ".server-a.toml.new").write_text("half of one, by a writer that died")
-    fresh = new_keys(server("a"), CREATED)
-    save_secret(tmp_path, fresh)
-    assert load_secret(tmp_path, server("a")) == fresh != stored
+    new_secret = new_keys(server("a"), CREATED)
+    save_secret(tmp_path, new_secret)
+    assert load_secret(tmp_path, server("a")) == new_secret != stored_keys
     assert [path.name for path in secret_path(tmp_path, server("a")).parent.iterdir()] == ["server-a.toml"]
 
 
-def test_a_secret_is_never_shown(stored: SecretKeys) -> None:
-    assert stored.signing_seed is not None
-    shown = [
-        repr(stored), f"{stored} {stored.curve_secret} {stored.signing_seed!a}", json.dumps(stored, default=repr),
-        repr(stored._asdict()), str([stored]),
-    ]  # fmt: skip
-    for text in shown:
+def test_secret_is_redacted_in_repr_str_and_json(stored_keys: SecretKeys) -> None:
+    assert stored_keys.signing_seed is not None
+    renderings = [
+        repr(stored_keys),
+        f"{stored_keys} {stored_keys.curve_secret} {stored_keys.signing_seed!a}",
+        json.dumps(stored_keys, default=repr),
+        repr(stored_keys._asdict()),
+        str([stored_keys]),
+    ]
+    for text in renderings:
         assert "<secret>" in text
-        assert stored.curve_secret.decode() not in text
-        assert stored.signing_seed.hex() not in text
-        assert bytes.__repr__(stored.signing_seed) not in text
+        assert stored_keys.curve_secret.decode() not in text
+        assert stored_keys.signing_seed.hex() not in text
+        assert bytes.__repr__(stored_keys.signing_seed) not in text
 
 
 DAMAGES: dict[str, Callable[[str], str]] = {
@@ -179,30 +182,28 @@ DAMAGES: dict[str, Callable[[str], str]] = {
 
 
 @pytest.mark.parametrize("damage", DAMAGES)
-def test_a_damaged_secret_is_refused_in_one_sentence_that_quotes_nothing_of_it(
-    tmp_path: Path, stored: SecretKeys, damage: str
-) -> None:
+def test_damaged_secret_is_refused_without_quoting_it(tmp_path: Path, stored_keys: SecretKeys, damage: str) -> None:
     path = secret_path(tmp_path, server("a"))
     path.write_bytes(DAMAGES[damage](path.read_text()).encode(errors="surrogateescape"))
-    said = refusal(tmp_path)
-    assert said.startswith(f"{path} is not a valid key file: ")
-    assert stored.curve_secret.decode()[:8] not in said
+    message = load_error(tmp_path)
+    assert message.startswith(f"{path} is not a valid key file: ")
+    assert stored_keys.curve_secret.decode()[:8] not in message
 
 
-def test_what_is_no_regular_file_is_refused_and_nobody_waits_for_it(tmp_path: Path) -> None:
+def test_key_path_that_is_not_a_regular_file_is_refused_without_blocking(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe.toml")
     for path in (tmp_path / "pipe.toml", Path("/dev/zero"), tmp_path):
         with pytest.raises(KeysError, match=r"it is not a regular file|Is a directory"):
             load_public(path)
 
 
-def test_a_secret_is_no_public_file(tmp_path: Path, stored: SecretKeys) -> None:
-    with pytest.raises(KeysError, match="contains a secret key, which must not be shared") as refused:
+def test_secret_file_is_refused_as_a_public_key(tmp_path: Path, stored_keys: SecretKeys) -> None:
+    with pytest.raises(KeysError, match="contains a secret key, which must not be shared") as raised:
         load_public(secret_path(tmp_path, server("a")))
-    assert stored.curve_secret.decode() not in str(refused.value)
+    assert stored_keys.curve_secret.decode() not in str(raised.value)
 
 
-def test_five_characters_that_hold_too_much_are_no_key(tmp_path: Path) -> None:
+def test_public_key_that_overflows_z85_is_refused(tmp_path: Path) -> None:
     save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
     (path,) = allowed_directory(tmp_path).iterdir()
     curve = load_public(path).curve.decode()
@@ -211,19 +212,19 @@ def test_five_characters_that_hold_too_much_are_no_key(tmp_path: Path) -> None:
         load_public(path)
 
 
-def test_revoking_ends_one_key_or_all_of_a_principal_and_no_other_ones(tmp_path: Path) -> None:
-    mine = [new_keys(server("a"), CREATED).public for _ in range(3)]
-    other = new_keys(server(f"a.{mine[0].fingerprint}"), CREATED).public
-    for public in (*mine, other):
+def test_revoking_removes_one_or_all_keys_of_only_that_principal(tmp_path: Path) -> None:
+    server_keys = [new_keys(server("a"), CREATED).public for _ in range(3)]
+    other_key = new_keys(server(f"a.{server_keys[0].fingerprint}"), CREATED).public
+    for public in (*server_keys, other_key):
         save_allowed(tmp_path, public)
-    assert remove_allowed(tmp_path, server("a"), mine[0].fingerprint) == (mine[0].fingerprint,)
-    assert remove_allowed(tmp_path, server("a"), mine[0].fingerprint) == ()
-    assert remove_allowed(tmp_path, server("a")) == tuple(sorted(public.fingerprint for public in mine[1:]))
-    assert [path.name for path in allowed_directory(tmp_path).iterdir()] == [public_name(other)]
+    assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == (server_keys[0].fingerprint,)
+    assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == ()
+    assert remove_allowed(tmp_path, server("a")) == tuple(sorted(public.fingerprint for public in server_keys[1:]))
+    assert [path.name for path in allowed_directory(tmp_path).iterdir()] == [public_name(other_key)]
     assert remove_allowed(tmp_path / "none", server("a")) == ()
 
 
-def test_a_full_allow_list_takes_no_more(tmp_path: Path) -> None:
+def test_full_allow_list_refuses_a_new_key(tmp_path: Path) -> None:
     public = new_keys(WITNESS, CREATED).public
     save_allowed(tmp_path, public)
     for i in range(ALLOWED_FILES_MAX - 1):
@@ -233,20 +234,20 @@ def test_a_full_allow_list_takes_no_more(tmp_path: Path) -> None:
         save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
 
 
-plain = st.text("ab-_.0all", min_size=1, max_size=6).filter(lambda name: not name.startswith("."))
+plain_name = st.text("ab-_.0all", min_size=1, max_size=6).filter(lambda name: not name.startswith("."))
 number = st.integers(0, 120).map(str)
-anybody = st.one_of(
-    st.builds(Principal, st.sampled_from(["server", "operator", "auditor"]), plain),
+any_principal = st.one_of(
+    st.builds(Principal, st.sampled_from(["server", "operator", "auditor"]), plain_name),
     st.builds(Principal, st.just("faculty"), number),
     st.builds(lambda f, p: Principal("program", f"{f}/{p}"), number, number | st.just("*")),
     st.just(WITNESS),
 )
 
 
-@given(anybody, anybody)
-def test_two_principals_never_share_a_file_and_no_name_leaves_the_directory(one: Principal, two: Principal) -> None:
-    assert principal(str(one)) == one
-    assert (file_name(one) == file_name(two)) == (one == two)
-    assert owner_of(file_name(one), KINDS) == one
-    assert "/" not in file_name(one)
-    assert not file_name(one).startswith(".")
+@given(any_principal, any_principal)
+def test_principals_have_distinct_and_safe_file_names(first: Principal, second: Principal) -> None:
+    assert principal(str(first)) == first
+    assert (file_name(first) == file_name(second)) == (first == second)
+    assert owner_of(file_name(first), KINDS) == first
+    assert "/" not in file_name(first)
+    assert not file_name(first).startswith(".")

@@ -25,30 +25,30 @@ BAD = (
 
 
 @pytest.mark.parametrize("text", GOOD)
-def test_what_is_written_is_read(text: str) -> None:
-    read = principal(text)
-    assert str(read) == text
-    assert read.kind in KINDS
+def test_valid_principal_round_trips_through_str(text: str) -> None:
+    parsed = principal(text)
+    assert str(parsed) == text
+    assert parsed.kind in KINDS
 
 
 @pytest.mark.parametrize("text", BAD)
-def test_anything_else_is_refused_in_one_sentence(text: str) -> None:
-    with pytest.raises(ValueError, match="is not a principal") as refused:
+def test_invalid_principal_is_refused_with_a_one_line_error(text: str) -> None:
+    with pytest.raises(ValueError, match="is not a principal") as raised:
         principal(text)
-    assert "\n" not in str(refused.value)
+    assert "\n" not in str(raised.value)
 
 
 @pytest.mark.parametrize("text", [*GOOD, "user:ana", "binder", "store:3", "member:3/ana"])
-def test_keys_are_read_whatever_application_they_are_for(text: str) -> None:
+def test_generic_parser_accepts_the_principals_of_any_application(text: str) -> None:
     assert str(principals.principal(text)) == text
 
 
 @pytest.mark.parametrize("text", ["", "server", "server:a/b", "user:", "user:..", "user:a//b", "User:ana", "a-b:c"])
-def test_but_not_what_no_application_could_mean(text: str) -> None:
+def test_generic_parser_refuses_malformed_principals(text: str) -> None:
     with pytest.raises(ValueError, match="is not a principal"):
         principals.principal(text)
 
 
-@pytest.mark.parametrize("door", [REQUESTS, HEARTBEATS])
-def test_a_door_of_which_an_application_says_nothing_is_closed(door: str) -> None:
-    assert not RolePermissions(KINDS, {}).admits(door, principal("operator:ana"), server("a"))
+@pytest.mark.parametrize("listener_name", [REQUESTS, HEARTBEATS])
+def test_listener_without_configured_roles_admits_no_principal(listener_name: str) -> None:
+    assert not RolePermissions(KINDS, {}).admits(listener_name, principal("operator:ana"), server("a"))

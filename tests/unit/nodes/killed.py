@@ -1,4 +1,4 @@
-"""A process that is killed just before one of its changes to files."""
+"""Kill a process just before each of its file operations."""
 
 from __future__ import annotations
 
@@ -10,18 +10,20 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-CHANGES = frozenset(
+FILE_EVENTS = frozenset(
     {"open", "os.rename", "os.remove", "os.mkdir", "os.chmod", "os.chown", "os.truncate", "os.rmdir", "os.link"}
 )
-"""Audit events of what a process does to files (`open` also for reading)."""
+"""The audit events of file operations. `open` includes reads."""
 
 
-def killed_at_each_change(sound: Path, change: Callable[[Path], object], steps_max: int = 200) -> Iterator[Path]:
-    """Change a copy of `sound` in a process that SIGKILL ends just before its first step, another one before its second
-    step, and so on; give each. The last one is that of a process that came to its end."""
+def killed_at_each_change(original: Path, change: Callable[[Path], object], steps_max: int = 200) -> Iterator[Path]:
+    """Run `change` on copies of `original`, killing it before its first file operation, then its second, and so on.
+
+    Yields each copy. The last is from a run that finished.
+    """
     for step in range(1, steps_max):
-        directory = sound.with_name(f"killed-{step}")
-        shutil.copytree(sound, directory)
+        directory = original.with_name(f"killed-{step}")
+        shutil.copytree(original, directory)
         child = os.fork()
         if child == 0:
             _run_until(step, partial(change, directory))
@@ -30,17 +32,17 @@ def killed_at_each_change(sound: Path, change: Callable[[Path], object], steps_m
         yield directory
         if os.WIFEXITED(status):
             return
-    raise AssertionError("it never ends")
+    raise AssertionError("the change did not finish within steps_max file operations")
 
 
 def _run_until(step: int, change: Callable[[], object]) -> None:
-    left = step
+    steps_left = step
 
     def count(event: str, arguments: tuple[object, ...]) -> None:
-        nonlocal left
-        if event in CHANGES:
-            left -= 1
-            if not left:
+        nonlocal steps_left
+        if event in FILE_EVENTS:
+            steps_left -= 1
+            if not steps_left:
                 os.kill(os.getpid(), signal.SIGKILL)
 
     exit_code = 1

@@ -1,4 +1,4 @@
-"""Servers with keys of their own, and what they sign."""
+"""Create server keys and signed checkpoints."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ CLUSTER = "campus"
 CREATED = "2026-01-31T12:00:00Z"
 
 
-def give_keys(directory: Path, *names: str, created: str = CREATED) -> None:
-    """A secret and an allowed key for each of these servers."""
+def create_keys(directory: Path, *names: str, created: str = CREATED) -> None:
+    """Create a secret key and an allowed public key for each named server."""
     for name in names:
         keys = new_keys(principals.server(name), created)
         save_secret(directory, keys)
@@ -22,7 +22,7 @@ def give_keys(directory: Path, *names: str, created: str = CREATED) -> None:
 
 
 def signed(directory: Path, node: str, seq: int, *, incarnation: str = "1", history: int = 0) -> SignedCheckpoint:
-    """What a server with a key in `directory` signs; histories differ in their hashes."""
+    """Return a checkpoint signed with the node's key in `directory`. Each `history` gives a different hash."""
     seed = load_secret(directory, principals.server(node)).signing_seed
     assert seed is not None
     hash_ = (seq << 8 | history).to_bytes(32, "big")

@@ -1,4 +1,4 @@
-"""Replicas in a calm simulated cluster, for what stands before them: `a` leads, `b` follows."""
+"""A fault-free simulated cluster, with `a` as primary and `b` as backup, for testing the code around a replica."""
 
 from __future__ import annotations
 
@@ -14,32 +14,32 @@ from es.testing.faulty_cluster import FaultyCluster
 from ops.lab.sim.small_rooms_config import machine
 
 
-class Quiet:
-    """A load that asks nothing."""
+class NoLoad:
+    """A workload that sends no requests."""
 
     commands = 0
 
     def start(self, cluster: SimulatedCluster) -> None:
-        """Nothing begins."""
+        """Do nothing."""
 
     def stop(self) -> None:
-        """Nothing ends."""
+        """Do nothing."""
 
     def idle(self) -> bool:
         return True
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        raise AssertionError("nobody asked")
+        raise AssertionError("no request was sent")
 
     def check(self, cluster: SimulatedCluster) -> None:
-        """It was told nothing."""
+        """Do nothing."""
 
 
 class SimulatedServers:
-    """A cluster in sync. `answers` and `committed` keep what `a` gives, in its order."""
+    """A cluster in sync. `answers` and `committed` collect the effects of `a`, in order."""
 
     def __init__(self) -> None:
-        self.cluster = FaultyCluster(1, lambda: (machine(),), Quiet(), Timing(), CALM)
+        self.cluster = FaultyCluster(1, lambda: (machine(),), NoLoad(), Timing(), CALM)
         self.answers: list[SendAnswers] = []
         self.committed: list[Committed] = []
         self.cluster.on_answers = self._on_answers
@@ -64,6 +64,6 @@ class SimulatedServers:
         return replica
 
     def run(self, call: Any, *arguments: Any) -> None:
-        """`call(…)` in the process of `a`, and what follows from it in a tenth of a second."""
+        """Run `call(*arguments)` on node `a`, then simulate 100 ms."""
         self.cluster.run_at("a", lambda _node: call(*arguments))
         self.cluster.run_for(100_000)

@@ -1,4 +1,4 @@
-"""A door that lets in whose keys are allowed, in a thread of its own."""
+"""An authenticating listener that runs in its own thread."""
 
 from __future__ import annotations
 
@@ -19,26 +19,25 @@ from nodes.transport.encoding import Encoding
 from nodes.transport.listener import Listener
 
 
-class GuardedDoor:
-    """`own` is who has it, with the keys in a directory. It says `answers`, the last of them for ever, and counts
-    how often it was `asked`."""
+class GuardedListener:
+    """A listener of `owner`, whose keys are in `keys`. It sends `answers` in order and then repeats the last one."""
 
-    def __init__(self, keys: Path, own: Principal, name: str, answers: Sequence[Res]) -> None:
+    def __init__(self, keys: Path, owner: Principal, name: str, answers: Sequence[Res]) -> None:
         self.loop, self._context = Loop(), sockets.context()
-        self._authenticator = Authenticator(CurveSecurity(keys, own, ()), self.loop, self._context, ROLES)
+        self._authenticator = Authenticator(CurveSecurity(keys, owner, ()), self.loop, self._context, ROLES)
         router = sockets.request_router(self._context, "tcp://127.0.0.1:*", self._authenticator.security, name)
         self.endpoint = sockets.bound_endpoint(router)
-        self._door = Listener(name, router, self._authenticator, self.loop, self._context, self._on_asked)
+        self._listener = Listener(name, router, self._authenticator, self.loop, self._context, self._on_request)
         self._answers = [wire.encode(answer, Encoding.MSGPACK) for answer in answers]
-        self.asked = 0
+        self.request_count = 0
         self._thread = Thread(target=self.loop.run, args=(self,))
         self._thread.start()
 
-    def _on_asked(self, now: ClockReading) -> None:
-        for received in self._door.messages():
-            answer = self._answers[min(self.asked, len(self._answers) - 1)]
-            self.asked += 1  # before somebody can have the answer
-            self._door.send(received.session, b"", answer)
+    def _on_request(self, now: ClockReading) -> None:
+        for received in self._listener.messages():
+            answer = self._answers[min(self.request_count, len(self._answers) - 1)]
+            self.request_count += 1  # count before the client can see the answer
+            self._listener.send(received.session, b"", answer)
 
     def deadline(self) -> int:
         return self._authenticator.deadline()
@@ -49,7 +48,7 @@ class GuardedDoor:
     def close(self) -> None:
         self.loop.stop()
         self._thread.join()
-        self._door.close()
+        self._listener.close()
         self._authenticator.close()
         self.loop.close()
         self._context.term()

@@ -1,4 +1,4 @@
-"""Senders take turns. What waits here is a number of requests."""
+"""Fair queuing among senders. In these tests a message is only a count of requests."""
 
 from __future__ import annotations
 
@@ -32,216 +32,214 @@ PLENTY = 1_000_000
 class Message:
     def __init__(self, sender: str, requests: int) -> None:
         self.sender = sender
-        self.left = requests
+        self.remaining = requests
 
 
-class Turns:
-    """Carries out what has its turn. Its requests stay under way unless they are answered at once."""
+class QueueHarness:
+    """Processes a FairQueue. Requests stay in flight unless `is_answered`."""
 
     def __init__(self, limits: RateLimits | None = None, *, is_answered: bool = True) -> None:
         self.queues: FairQueue[Message] = FairQueue(
-            limits or RateLimits(), self._carry_out, self._is_void,
+            limits or RateLimits(), self._process, self._is_void,
             turn_max=TURN_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_MAX,
         )  # fmt: skip
         self.is_answered = is_answered
         self.now_us = 0
         self.order: list[str] = []
-        self.stuck = ""
-        self.revoked = ""
+        self.stuck_sender = ""
+        self.revoked_sender = ""
 
-    def come(self, sender: str, requests: int = 1, *, messages: int = 1, size: int = 100) -> int:
-        """How many messages found a place."""
-        return sum(
-            not self.queues.add(sender, Message(sender, requests), size, self.now_us) for _ in range(messages)
-        )
+    def enqueue(self, sender: str, requests: int = 1, *, messages: int = 1, size: int = 100) -> int:
+        """Add messages, and return how many were accepted."""
+        return sum(not self.queues.add(sender, Message(sender, requests), size, self.now_us) for _ in range(messages))
 
     def turn(self, room: int = PLENTY) -> Counter[str]:
-        """Whose requests were carried out."""
-        before = len(self.order)
+        """Run one turn, and return the number of requests processed per sender."""
+        count_before = len(self.order)
         self.queues.take_turn(room, ClockReading(self.now_us, self.now_us))
-        return Counter(self.order[before:])
+        return Counter(self.order[count_before:])
 
     def _is_void(self, message: Message, now: ClockReading) -> bool:
-        return message.sender == self.revoked
+        return message.sender == self.revoked_sender
 
-    def _carry_out(self, message: Message, requests_max: int, now: ClockReading) -> ProcessingProgress:
-        if message.sender == self.stuck:
+    def _process(self, message: Message, requests_max: int, now: ClockReading) -> ProcessingProgress:
+        if message.sender == self.stuck_sender:
             return ProcessingProgress(0, is_finished=False)
-        done = min(requests_max, message.left)
-        message.left -= done
-        self.order += [message.sender] * done
-        for _ in range(done):
+        processed = min(requests_max, message.remaining)
+        message.remaining -= processed
+        self.order += [message.sender] * processed
+        for _ in range(processed):
             self.queues.begin(message.sender)
             if self.is_answered:
                 self.queues.end(message.sender)
-        return ProcessingProgress(done, is_finished=not message.left)
+        return ProcessingProgress(processed, is_finished=not message.remaining)
 
 
-def test_a_turn_is_shared_equally_among_those_who_wait() -> None:
-    turns = Turns()
+def test_turn_is_shared_equally_among_waiting_senders() -> None:
+    harness = QueueHarness()
     for sender in "abcd":
-        turns.come(sender, messages=80)
-    turns.come("array", 80)
-    turns.come("little")
-    assert turns.turn() == {"a": 20, "b": 20, "c": 20, "d": 20, "array": 19, "little": 1}
+        harness.enqueue(sender, messages=80)
+    harness.enqueue("array", 80)
+    harness.enqueue("little")
+    assert harness.turn() == {"a": 20, "b": 20, "c": 20, "d": 20, "array": 19, "little": 1}
 
 
-def test_who_is_alone_has_whole_turns_however_much_it_sends() -> None:
-    turns = Turns()
-    turns.come("a")
-    turns.turn()
-    turns.come("a", 1_000, size=HEAVY_BYTES + 1)
-    assert [turns.turn()["a"] for _ in range(3)] == [TURN_MAX] * 3
-    assert turns.queues.next_turn_us == turns.now_us
+def test_sole_sender_gets_whole_turns_even_if_heavy() -> None:
+    harness = QueueHarness()
+    harness.enqueue("a")
+    harness.turn()
+    harness.enqueue("a", 1_000, size=HEAVY_BYTES + 1)
+    assert [harness.turn()["a"] for _ in range(3)] == [TURN_MAX] * 3
+    assert harness.queues.next_turn_us == harness.now_us
 
 
-def test_with_more_senders_than_a_turn_has_requests_none_is_left_out() -> None:
-    turns = Turns()
+def test_every_sender_is_served_when_there_are_more_senders_than_a_turn_holds() -> None:
+    harness = QueueHarness()
     for number in range(TURN_MAX * 2):
-        turns.come(str(number), messages=2)
-    turns.turn()
-    turns.turn()
-    assert set(Counter(turns.order).values()) == {1}
+        harness.enqueue(str(number), messages=2)
+    harness.turn()
+    harness.turn()
+    assert set(Counter(harness.order).values()) == {1}
 
 
 def test_heavy_senders_pause_while_others_are_active() -> None:
-    turns = Turns()
+    harness = QueueHarness()
     for sender in ("heavy", "heavy too"):
-        turns.come(sender, 1_000, size=HEAVY_BYTES + 1)
-    turns.come("polite")
-    assert turns.turn()["polite"] == 1
+        harness.enqueue(sender, 1_000, size=HEAVY_BYTES + 1)
+    harness.enqueue("light")
+    assert harness.turn()["light"] == 1
     for _ in range(10):
-        turns.now_us += PAUSE_US // 2
-        turns.come("polite")
-        turns.turn()
-    beside = Counter(turns.order)
-    assert beside.pop("polite") == 11
-    turns.turn()
-    turns.now_us += PAUSE_US - 1
-    assert sum((Counter(turns.order) - beside).values()) <= 11 + HEAVY_MAX
-    turns.now_us += ACTIVE_US
-    assert turns.turn().total() == TURN_MAX, "the polite one is gone"
+        harness.now_us += PAUSE_US // 2
+        harness.enqueue("light")
+        harness.turn()
+    heavy_counts = Counter(harness.order)
+    assert heavy_counts.pop("light") == 11
+    harness.turn()
+    harness.now_us += PAUSE_US - 1
+    assert sum((Counter(harness.order) - heavy_counts).values()) <= 11 + HEAVY_MAX
+    harness.now_us += ACTIVE_US
+    assert harness.turn().total() == TURN_MAX, "the light sender is no longer active"
 
 
-def test_heavy_senders_share_what_they_get() -> None:
-    turns = Turns()
-    turns.come("polite")
-    turns.turn()
+def test_heavy_senders_share_their_allowance_equally() -> None:
+    harness = QueueHarness()
+    harness.enqueue("light")
+    harness.turn()
     for sender in "abc":
-        turns.come(sender, 1_000, size=HEAVY_BYTES + 1)
+        harness.enqueue(sender, 1_000, size=HEAVY_BYTES + 1)
     for _ in range(30):
-        turns.now_us += PAUSE_US
-        assert turns.turn().total() == HEAVY_MAX
-    del turns.order[0]
-    assert max(Counter(turns.order).values()) - min(Counter(turns.order).values()) <= HEAVY_MAX
+        harness.now_us += PAUSE_US
+        assert harness.turn().total() == HEAVY_MAX
+    del harness.order[0]
+    assert max(Counter(harness.order).values()) - min(Counter(harness.order).values()) <= HEAVY_MAX
 
 
 def test_a_queue_is_bounded_in_messages_and_in_bytes() -> None:
-    turns = Turns()
-    assert turns.come("many", messages=QUEUE_MESSAGES_MAX + 3, size=1) == QUEUE_MESSAGES_MAX
-    assert turns.come("large", messages=50, size=QUEUE_BYTES_MAX // 8) == 8
-    assert turns.come("polite") == 1
+    harness = QueueHarness()
+    assert harness.enqueue("many", messages=QUEUE_MESSAGES_MAX + 3, size=1) == QUEUE_MESSAGES_MAX
+    assert harness.enqueue("large", messages=50, size=QUEUE_BYTES_MAX // 8) == 8
+    assert harness.enqueue("light") == 1
 
 
-def test_all_queues_together_are_bounded_and_the_longest_gives_way() -> None:
-    turns = Turns()
+def test_longest_queue_drops_a_message_when_the_total_limit_is_reached() -> None:
+    harness = QueueHarness()
     for number in range(ALL_BYTES_MAX // QUEUE_BYTES_MAX):
-        turns.come(str(number), messages=64, size=QUEUE_BYTES_MAX // 64)
-    assert turns.queues.bytes == ALL_BYTES_MAX
-    (refused,) = turns.queues.add("polite", Message("polite", 1), 100, 0)
-    assert refused.sender == "0"
-    assert turns.queues.bytes <= ALL_BYTES_MAX
-    turns.turn()
-    turns.turn()
-    assert "polite" in turns.order
+        harness.enqueue(str(number), messages=64, size=QUEUE_BYTES_MAX // 64)
+    assert harness.queues.bytes == ALL_BYTES_MAX
+    (refused_message,) = harness.queues.add("light", Message("light", 1), 100, 0)
+    assert refused_message.sender == "0"
+    assert harness.queues.bytes <= ALL_BYTES_MAX
+    harness.turn()
+    harness.turn()
+    assert "light" in harness.order
 
 
-def test_few_refused_messages_are_answered_between_two_turns() -> None:
-    turns = Turns()
-    assert not turns.queues.may_answer_refused(SMALL_BYTES + 1)
-    turns.turn()
-    assert [turns.queues.may_answer_refused(1) for _ in range(5)].count(True) == REFUSALS_MAX
-    turns.turn()
-    assert turns.queues.may_answer_refused(1)
+def test_replies_to_refused_messages_are_limited_per_turn() -> None:
+    harness = QueueHarness()
+    assert not harness.queues.may_answer_refused(SMALL_BYTES + 1)
+    harness.turn()
+    assert [harness.queues.may_answer_refused(1) for _ in range(5)].count(True) == REFUSALS_MAX
+    harness.turn()
+    assert harness.queues.may_answer_refused(1)
 
 
-def test_what_is_void_is_dropped_even_if_nothing_more_may_be_under_way() -> None:
-    turns = Turns()
-    turns.come("revoked", messages=3)
-    turns.come("other", messages=3)
-    turns.revoked = "revoked"
-    assert not turns.turn(room=0)
-    assert turns.queues.bytes == 300
-    assert turns.turn() == {"other": 3}
+def test_void_messages_are_dropped_even_when_there_is_no_capacity() -> None:
+    harness = QueueHarness()
+    harness.enqueue("revoked", messages=3)
+    harness.enqueue("other", messages=3)
+    harness.revoked_sender = "revoked"
+    assert not harness.turn(room=0)
+    assert harness.queues.bytes == 300
+    assert harness.turn() == {"other": 3}
 
 
-def test_what_waits_for_something_else_holds_up_its_own_sender_only() -> None:
-    turns = Turns()
-    turns.come("stuck", 5)
-    turns.come("free", 5)
-    turns.stuck = "stuck"
-    assert turns.turn() == {"free": 5}
-    turns.stuck = ""
-    assert turns.turn() == {"stuck": 5}
+def test_blocked_message_delays_only_its_own_sender() -> None:
+    harness = QueueHarness()
+    harness.enqueue("stuck", 5)
+    harness.enqueue("free", 5)
+    harness.stuck_sender = "stuck"
+    assert harness.turn() == {"free": 5}
+    harness.stuck_sender = ""
+    assert harness.turn() == {"stuck": 5}
 
 
-def test_what_was_prepared_elsewhere_comes_first() -> None:
-    turns = Turns()
-    turns.come("a", messages=2)
-    back = Message("a", 5)
-    turns.queues.put_back("a", back, 100, 0)
-    turns.turn(room=5)
-    assert not back.left
+def test_message_that_is_put_back_is_processed_first() -> None:
+    harness = QueueHarness()
+    harness.enqueue("a", messages=2)
+    returned_message = Message("a", 5)
+    harness.queues.put_back("a", returned_message, 100, 0)
+    harness.turn(room=5)
+    assert not returned_message.remaining
 
 
-def test_a_rate_lets_a_burst_in_and_then_so_many_a_second() -> None:
-    turns = Turns(RateLimits(requests_per_s=100, burst_requests=30))
-    turns.come("a", 1_000)
-    turns.come("b")
-    assert turns.turn() == {"a": 30, "b": 1}
-    assert not turns.turn()
-    turns.now_us = SECOND_US // 10
-    assert turns.turn()["a"] == 10
-    turns.now_us = 10 * SECOND_US
-    assert turns.turn()["a"] == 30, "nothing is saved up beyond the burst"
+def test_rate_limit_allows_a_burst_and_then_a_steady_rate() -> None:
+    harness = QueueHarness(RateLimits(requests_per_s=100, burst_requests=30))
+    harness.enqueue("a", 1_000)
+    harness.enqueue("b")
+    assert harness.turn() == {"a": 30, "b": 1}
+    assert not harness.turn()
+    harness.now_us = SECOND_US // 10
+    assert harness.turn()["a"] == 10
+    harness.now_us = 10 * SECOND_US
+    assert harness.turn()["a"] == 30, "nothing is saved up beyond the burst"
 
 
-def test_a_sender_has_so_many_under_way_until_they_are_answered() -> None:
-    turns = Turns(RateLimits(in_flight_max=7), is_answered=False)
-    turns.come("a", 100)
-    turns.come("b", 100)
-    assert turns.turn() == {"a": 7, "b": 7}
-    turns.queues.end("a")
-    assert turns.turn() == {"a": 1}
-    turns.queues.forget_under_way()
-    turns.queues.end("a")  # one of before
-    assert turns.turn() == {"a": 7, "b": 7}
+def test_in_flight_limit_blocks_a_sender_until_its_requests_are_answered() -> None:
+    harness = QueueHarness(RateLimits(in_flight_max=7), is_answered=False)
+    harness.enqueue("a", 100)
+    harness.enqueue("b", 100)
+    assert harness.turn() == {"a": 7, "b": 7}
+    harness.queues.end("a")
+    assert harness.turn() == {"a": 1}
+    harness.queues.forget_under_way()
+    harness.queues.end("a")  # a request from before the reset
+    assert harness.turn() == {"a": 7, "b": 7}
 
 
-def test_a_turn_has_no_more_requests_than_there_is_room_for() -> None:
-    turns = Turns()
+def test_turn_does_not_exceed_the_available_capacity() -> None:
+    harness = QueueHarness()
     for sender in "ab":
-        turns.come(sender, 100)
-    assert turns.turn(room=10).total() == 10
+        harness.enqueue(sender, 100)
+    assert harness.turn(room=10).total() == 10
 
 
 def test_an_idle_sender_is_forgotten_for_a_new_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fair_queue, "SENDERS_MAX", 3)
-    turns = Turns(RateLimits(requests_per_s=1, burst_requests=1))
-    turns.come("waits", 2)
+    harness = QueueHarness(RateLimits(requests_per_s=1, burst_requests=1))
+    harness.enqueue("waits", 2)
     for sender in "abc":
-        turns.come(sender)
-        turns.turn()
-    assert list(turns.queues._senders) == ["waits", "b", "c"]
+        harness.enqueue(sender)
+        harness.turn()
+    assert list(harness.queues._senders) == ["waits", "b", "c"]
 
 
-def test_a_bucket_counts_exactly_however_often_it_is_looked_at() -> None:
+def test_token_bucket_is_exact_however_often_it_is_polled() -> None:
     bucket = TokenBucket(3, 5, 0)
     bucket.take(5)
-    taken: deque[int] = deque()
+    take_times_us: deque[int] = deque()
     for now_us in range(0, 2 * SECOND_US + 1, 1_000):
         if bucket.available(now_us):
             bucket.take(1)
-            taken.append(now_us)
-    assert list(taken) == [334_000, 667_000, 1_000_000, 1_334_000, 1_667_000, 2_000_000]
+            take_times_us.append(now_us)
+    assert list(take_times_us) == [334_000, 667_000, 1_000_000, 1_334_000, 1_667_000, 2_000_000]
     assert bucket.available(0) == 0

@@ -1,4 +1,4 @@
-"""A door with its authenticator, on real sockets: who gets in, who does not, and what is told of it."""
+"""A listener and its authenticator on real sockets: which peers are admitted or refused, and what is reported."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ SOON_US = 1_000_000
 
 
 class Idle:
-    """A process with nothing to do but its door."""
+    """An event loop handler that only runs the authenticator."""
 
     def __init__(self, authenticator: Authenticator) -> None:
         self._authenticator = authenticator
@@ -50,151 +50,157 @@ class Idle:
         self.must_reopen |= self._authenticator.tick(now)
 
 
-class House:
-    """A server's door, the one for requests or another, and whoever comes to it. `received` is what got through."""
+class ListenerHarness:
+    """A server's listener and a factory for its peers. `received` collects the admitted messages."""
 
     def __init__(
         self,
         keys: Path,
         *,
         security: bool = True,
-        asked: bool = True,
-        opens: str = authorization.REQUESTS,
+        has_authenticator: bool = True,
+        listener_name: str = authorization.REQUESTS,
         limits: ConnectionLimits | None = None,
     ) -> None:
-        self.keys, self.opens = keys, opens
-        for one in (SERVER, FACULTY, OTHER, PROGRAM):
-            self.make(one)
+        self.keys, self.listener_name = keys, listener_name
+        for key_owner in (SERVER, FACULTY, OTHER, PROGRAM):
+            self.create_keys(key_owner)
         self.context, self.loop = sockets.context(), Loop()
         self.security = CurveSecurity(keys, SERVER, NAMES) if security else OPEN
-        connection_limits = None if limits is None else {opens: limits}
+        connection_limits = None if limits is None else {listener_name: limits}
         self.authenticator = Authenticator(
-            self.security if asked else OPEN, self.loop, self.context, ROLES, connection_limits
+            self.security if has_authenticator else OPEN, self.loop, self.context, ROLES, connection_limits
         )
         self.idle = Idle(self.authenticator)
-        listen = {authorization.REQUESTS: sockets.request_router, authorization.REPAIR: sockets.repair_router}[opens]
+        listen = {authorization.REQUESTS: sockets.request_router, authorization.REPAIR: sockets.repair_router}[
+            listener_name
+        ]
         router = listen(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
         self.received: list[ReceivedMessage] = []
-        self.door = Listener(opens, router, self.authenticator, self.loop, self.context, self._on_ready)
-        self._made: list[Socket] = []
-        self._strangers = sockets.context()
+        self.listener = Listener(listener_name, router, self.authenticator, self.loop, self.context, self._on_ready)
+        self._sockets: list[Socket] = []
+        self._client_context = sockets.context()
 
-    def make(self, one: Principal) -> None:
-        """Keys for somebody, allowed."""
-        keys = new_keys(one, "2026-01-31T12:00:00Z")
+    def create_keys(self, principal: Principal) -> None:
+        """Create and allow keys for a principal."""
+        keys = new_keys(principal, "2026-01-31T12:00:00Z")
         save_secret(self.keys, keys)
         save_allowed(self.keys, keys.public)
 
     def _on_ready(self, now: ClockReading) -> None:
-        self.received += self.door.messages()
+        self.received += self.listener.messages()
 
-    def call(self, own: Principal) -> Socket:
-        """A peer with that principal's keys."""
-        return self.keep(
-            sockets.request_dealer(self._strangers, self.endpoint, SERVER, CurveSecurity(self.keys, own, NAMES))
+    def connect(self, principal: Principal) -> Socket:
+        """Connect a request socket with the principal's keys."""
+        return self.track(
+            sockets.request_dealer(
+                self._client_context, self.endpoint, SERVER, CurveSecurity(self.keys, principal, NAMES)
+            )
         )
 
-    def call_as_server(self, own: Principal) -> Socket:
-        """Likewise, at a door where servers come."""
-        return self.keep(
-            sockets.repair_dealer(self._strangers, self.endpoint, SERVER, CurveSecurity(self.keys, own, NAMES))
+    def connect_as_server(self, principal: Principal) -> Socket:
+        """Connect a repair socket with the principal's keys."""
+        return self.track(
+            sockets.repair_dealer(
+                self._client_context, self.endpoint, SERVER, CurveSecurity(self.keys, principal, NAMES)
+            )
         )
 
-    def stranger(self, kind: int = zmq.DEALER) -> Socket:
-        """A peer that is to be prepared by hand, and connected."""
-        return self.keep(self._strangers.socket(kind))
+    def raw_peer(self, kind: int = zmq.DEALER) -> Socket:
+        """Return an unconfigured, unconnected socket."""
+        return self.track(self._client_context.socket(kind))
 
-    def keep(self, socket: Socket) -> Socket:
+    def track(self, socket: Socket) -> Socket:
         socket.set(zmq.LINGER, 0)
-        self._made.append(socket)
+        self._sockets.append(socket)
         return socket
 
-    def turn_until(self, fact: Callable[[], object]) -> None:
-        """Until it is so (pytest's own time limit ends a wait in vain)."""
-        while not fact():
+    def turn_until(self, condition: Callable[[], object]) -> None:
+        """Run the loop until the condition holds. pytest's timeout limits the wait."""
+        while not condition():
             self.loop.turn(self.idle)
 
-    def say(self, peer: Socket, *frames: bytes) -> None:
+    def send(self, peer: Socket, *frames: bytes) -> None:
         self.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
         peer.send_multipart(frames)
 
-    def heard(self, own: Principal, words: bytes) -> tuple[Socket, PeerSession]:
-        """A peer with that principal's keys, once it has said this, and the session that it has here."""
-        peer, before = self.call(own), len(self.received)
-        self.say(peer, b"", words)
-        self.turn_until(lambda: len(self.received) > before)
+    def open_session(self, principal: Principal, payload: bytes) -> tuple[Socket, PeerSession]:
+        """Connect as the principal and send a payload. Returns the peer's socket and its session at the listener."""
+        peer, count_before = self.connect(principal), len(self.received)
+        self.send(peer, b"", payload)
+        self.turn_until(lambda: len(self.received) > count_before)
         return peer, self.received[-1].session
 
-    def refused(self) -> dict[str, int]:
-        """By reason, what is not zero."""
+    def refusal_counts(self) -> dict[str, int]:
+        """Return the nonzero refusal counts, by reason."""
         counts = self.authenticator.refusals.counts
-        return {reason: count for (door, reason), count in counts.items() if count and door == self.opens}
+        return {reason: count for (name, reason), count in counts.items() if count and name == self.listener_name}
 
     def close(self) -> None:
-        for socket in self._made:
+        for socket in self._sockets:
             socket.close()
-        self.door.close()
+        self.listener.close()
         self.authenticator.close()
         self.loop.close()
         self.context.term()
-        self._strangers.term()
+        self._client_context.term()
 
 
 @pytest.fixture
-def house(tmp_path: Path) -> Iterator[House]:
-    house = House(tmp_path)
-    yield house
-    house.close()
+def harness(tmp_path: Path) -> Iterator[ListenerHarness]:
+    harness = ListenerHarness(tmp_path)
+    yield harness
+    harness.close()
 
 
-def test_a_message_comes_with_the_principal_whose_key_was_used(house: House) -> None:
-    for own in (FACULTY, OTHER):
-        house.say(house.call(own), b"", str(own).encode())
-    house.turn_until(lambda: len(house.received) == 2)
-    for one in house.received:
-        session, frames = one.session, one.frames
+def test_received_message_carries_the_principal_of_its_key(harness: ListenerHarness) -> None:
+    for principal in (FACULTY, OTHER):
+        harness.send(harness.connect(principal), b"", str(principal).encode())
+    harness.turn_until(lambda: len(harness.received) == 2)
+    for message in harness.received:
+        session, frames = message.session, message.frames
         assert session.peer is not None
         assert frames == [b"", str(session.peer.principal).encode()]
         assert session.socket_type == "DEALER"
-    assert not house.refused()
+    assert not harness.refusal_counts()
 
 
-def test_a_peer_that_chose_its_route_is_refused(house: House) -> None:
-    """It could be the one to which another's answers go."""
-    peer = house.call(FACULTY)
-    peer.disconnect(house.endpoint)
+def test_peer_that_sets_its_own_routing_id_is_refused(harness: ListenerHarness) -> None:
+    """It could choose the routing id of another peer and receive that peer's replies."""
+    peer = harness.connect(FACULTY)
+    peer.disconnect(harness.endpoint)
     peer.set(zmq.ROUTING_ID, b"\0abc")
-    peer.connect(house.endpoint)
-    house.say(peer, b"", b"x")
-    house.turn_until(lambda: house.refused().get(rejection_log.IDENTITY))
-    assert not house.received
+    peer.connect(harness.endpoint)
+    harness.send(peer, b"", b"x")
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.IDENTITY))
+    assert not harness.received
 
 
-def test_a_peer_that_comes_again_is_the_same_one(house: House) -> None:
-    peer = house.call(FACULTY)
+def test_messages_on_one_connection_share_a_session(harness: ListenerHarness) -> None:
+    peer = harness.connect(FACULTY)
     for _ in range(3):
-        house.say(peer, b"", b"x")
-    house.turn_until(lambda: len(house.received) == 3)
-    assert len({received.session for received in house.received}) == 1
+        harness.send(peer, b"", b"x")
+    harness.turn_until(lambda: len(harness.received) == 3)
+    assert len({received.session for received in harness.received}) == 1
 
 
 @pytest.fixture
-def servers(tmp_path: Path) -> Iterator[House]:
-    """The door of a server where other servers come."""
-    house = House(tmp_path, opens=authorization.REPAIR)
-    yield house
-    house.close()
+def repair_harness(tmp_path: Path) -> Iterator[ListenerHarness]:
+    """A server's repair listener, to which other servers connect."""
+    harness = ListenerHarness(tmp_path, listener_name=authorization.REPAIR)
+    yield harness
+    harness.close()
 
 
-def test_a_server_that_the_configuration_names_is_let_in(servers: House) -> None:
+def test_configured_server_is_admitted_to_the_repair_listener(repair_harness: ListenerHarness) -> None:
     peer = principals.server("b")
-    servers.make(peer)
-    servers.say(servers.call_as_server(peer), b"x")
-    servers.turn_until(lambda: servers.received)
-    heard = servers.received[0].session.peer
-    assert heard is not None
-    assert heard.principal == peer
+    repair_harness.create_keys(peer)
+    repair_harness.send(repair_harness.connect_as_server(peer), b"x")
+    repair_harness.turn_until(lambda: repair_harness.received)
+    open_session = repair_harness.received[0].session.peer
+    assert open_session is not None
+    assert open_session.principal == peer
 
 
 @pytest.mark.parametrize(
@@ -206,75 +212,79 @@ def test_a_server_that_the_configuration_names_is_let_in(servers: House) -> None
     ],
     ids=str,
 )
-def test_an_allowed_key_alone_makes_no_server(servers: House, peer: Principal, reason: str) -> None:
+def test_repair_listener_refuses_allowed_keys_that_are_not_configured_peers(
+    repair_harness: ListenerHarness, peer: Principal, reason: str
+) -> None:
     if peer != SERVER:
-        servers.make(peer)
-    servers.call_as_server(peer)
-    servers.turn_until(servers.refused)
-    assert servers.refused().keys() == {reason}
+        repair_harness.create_keys(peer)
+    repair_harness.connect_as_server(peer)
+    repair_harness.turn_until(repair_harness.refusal_counts)
+    assert repair_harness.refusal_counts().keys() == {reason}
 
 
-@pytest.mark.parametrize("own", [PROGRAM, SERVER], ids=str)
-def test_a_key_of_another_role_is_not_let_in(house: House, own: Principal) -> None:
-    house.call(own)
-    house.turn_until(lambda: house.refused().get(rejection_log.WRONG_ROLE))
-    assert house.refused().keys() == {rejection_log.WRONG_ROLE}
+@pytest.mark.parametrize("principal", [PROGRAM, SERVER], ids=str)
+def test_key_of_another_role_is_refused(harness: ListenerHarness, principal: Principal) -> None:
+    harness.connect(principal)
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.WRONG_ROLE))
+    assert harness.refusal_counts().keys() == {rejection_log.WRONG_ROLE}
 
 
-def curve(house: House, server_key: bytes) -> Socket:
-    stranger = house.stranger()
+def unknown_curve_peer(harness: ListenerHarness, server_key: bytes) -> Socket:
+    raw_peer = harness.raw_peer()
     public, secret = zmq.curve_keypair()
-    stranger.set(zmq.CURVE_SERVERKEY, server_key)
-    stranger.set(zmq.CURVE_PUBLICKEY, public)
-    stranger.set(zmq.CURVE_SECRETKEY, secret)
-    return stranger
+    raw_peer.set(zmq.CURVE_SERVERKEY, server_key)
+    raw_peer.set(zmq.CURVE_PUBLICKEY, public)
+    raw_peer.set(zmq.CURVE_SECRETKEY, secret)
+    return raw_peer
 
 
-def server_key(house: House) -> bytes:
-    assert isinstance(house.security, CurveSecurity)
-    newest = house.security.allow_list.newest(SERVER)
+def server_key(harness: ListenerHarness) -> bytes:
+    assert isinstance(harness.security, CurveSecurity)
+    newest = harness.security.allow_list.newest(SERVER)
     assert newest is not None
     return newest.curve
 
 
-STRANGERS: dict[str, Callable[[House], Socket]] = {
-    rejection_log.UNKNOWN_KEY: lambda house: curve(house, server_key(house)),
-    rejection_log.HANDSHAKE: lambda house: curve(house, zmq.curve_keypair()[0]),
+UNAUTHORIZED_PEERS: dict[str, Callable[[ListenerHarness], Socket]] = {
+    rejection_log.UNKNOWN_KEY: lambda harness: unknown_curve_peer(harness, server_key(harness)),
+    rejection_log.HANDSHAKE: lambda harness: unknown_curve_peer(harness, zmq.curve_keypair()[0]),
 }
 
 
-@pytest.mark.parametrize("kind", STRANGERS)
-def test_a_stranger_is_refused_and_counted_and_nothing_it_says_arrives(house: House, kind: str) -> None:
-    stranger = STRANGERS[kind](house)
-    stranger.connect(house.endpoint)
-    stranger.send_multipart([b"", b"let me in"])
-    house.turn_until(lambda: house.refused().get(kind))
-    house.say(house.call(FACULTY), b"", b"x")
-    house.turn_until(lambda: house.received)
-    assert [received.frames for received in house.received] == [[b"", b"x"]]
-    assert house.refused().keys() == {kind}
+@pytest.mark.parametrize("kind", UNAUTHORIZED_PEERS)
+def test_unauthorized_peer_is_refused_counted_and_its_messages_are_dropped(harness: ListenerHarness, kind: str) -> None:
+    raw_peer = UNAUTHORIZED_PEERS[kind](harness)
+    raw_peer.connect(harness.endpoint)
+    raw_peer.send_multipart([b"", b"let me in"])
+    harness.turn_until(lambda: harness.refusal_counts().get(kind))
+    harness.send(harness.connect(FACULTY), b"", b"x")
+    harness.turn_until(lambda: harness.received)
+    assert [received.frames for received in harness.received] == [[b"", b"x"]]
+    assert harness.refusal_counts().keys() == {kind}
 
 
-def test_a_key_that_nobody_allowed_is_told_by_its_fingerprint_and_where_it_came_from(house: House) -> None:
-    peer = house.stranger()
-    unknown = new_keys(FACULTY, "2026-01-31T12:00:01Z")
-    peer.set(zmq.CURVE_SERVERKEY, server_key(house))
-    peer.set(zmq.CURVE_PUBLICKEY, unknown.curve_public)
-    peer.set(zmq.CURVE_SECRETKEY, unknown.curve_secret)
-    peer.connect(house.endpoint)
+def test_unknown_key_is_logged_with_its_fingerprint_and_address(harness: ListenerHarness) -> None:
+    peer = harness.raw_peer()
+    unknown_keys = new_keys(FACULTY, "2026-01-31T12:00:01Z")
+    peer.set(zmq.CURVE_SERVERKEY, server_key(harness))
+    peer.set(zmq.CURVE_PUBLICKEY, unknown_keys.curve_public)
+    peer.set(zmq.CURVE_SECRETKEY, unknown_keys.curve_secret)
+    peer.connect(harness.endpoint)
     with capture_logs() as lines:
-        house.turn_until(lambda: house.refused().get(rejection_log.UNKNOWN_KEY))
-    told = [line for line in lines if line["event"] == "peer refused"]
-    assert [(line["address"], line["key"]) for line in told] == [("127.0.0.1", unknown.public.fingerprint)]
+        harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.UNKNOWN_KEY))
+    refusal_lines = [line for line in lines if line["event"] == "peer refused"]
+    assert [(line["address"], line["key"]) for line in refusal_lines] == [
+        ("127.0.0.1", unknown_keys.public.fingerprint)
+    ]
 
 
-def test_a_slow_handshake_succeeds(house: House) -> None:
-    peer = house.call(FACULTY)
-    ends = house.keep(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
-    assert not ends.poll(1_500), "the listener is too busy to authenticate the peer, and both sides wait"
-    house.say(peer, b"", b"x")
-    house.turn_until(lambda: house.received)
-    assert not house.refused()
+def test_a_slow_handshake_succeeds(harness: ListenerHarness) -> None:
+    peer = harness.connect(FACULTY)
+    disconnects = harness.track(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
+    assert not disconnects.poll(1_500), "the listener is too busy to authenticate the peer, and both sides wait"
+    harness.send(peer, b"", b"x")
+    harness.turn_until(lambda: harness.received)
+    assert not harness.refusal_counts()
 
 
 def test_a_refused_key_is_disconnected_after_a_delay_and_counted_once(
@@ -282,35 +292,37 @@ def test_a_refused_key_is_disconnected_after_a_delay_and_counted_once(
 ) -> None:
     monkeypatch.setattr(sockets, "HANDSHAKE_IVL_MS", 0)  # no timeout, so only the refusal can close the connection
     monkeypatch.setattr(zap_handler, "REFUSAL_DELAY_US", 200_000)
-    with closing(House(tmp_path)) as house:
-        began_us = house.loop.clock().boot_us
-        house.call(PROGRAM)
-        house.turn_until(lambda: house.refused().get(rejection_log.WRONG_ROLE, 0) >= 3)
-        assert house.loop.clock().boot_us - began_us >= 2 * zap_handler.REFUSAL_DELAY_US
-        assert house.refused().keys() == {rejection_log.WRONG_ROLE}
+    with closing(ListenerHarness(tmp_path)) as harness:
+        started_us = harness.loop.clock().boot_us
+        harness.connect(PROGRAM)
+        harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.WRONG_ROLE, 0) >= 3)
+        assert harness.loop.clock().boot_us - started_us >= 2 * zap_handler.REFUSAL_DELAY_US
+        assert harness.refusal_counts().keys() == {rejection_log.WRONG_ROLE}
 
 
-def test_a_refused_key_that_leaves_early_is_counted_once(monkeypatch: pytest.MonkeyPatch, house: House) -> None:
+def test_a_refused_key_that_leaves_early_is_counted_once(
+    monkeypatch: pytest.MonkeyPatch, harness: ListenerHarness
+) -> None:
     monkeypatch.setattr(zap_handler, "REFUSAL_DELAY_US", 60 * SOON_US)
-    peer = house.call(PROGRAM)
-    house.turn_until(house.refused)
+    peer = harness.connect(PROGRAM)
+    harness.turn_until(harness.refusal_counts)
     peer.close()
-    house.turn_until(lambda: not house.door._monitor._open)
-    assert house.refused() == {rejection_log.WRONG_ROLE: 1}
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
+    harness.turn_until(lambda: not harness.listener._monitor._open)
+    assert harness.refusal_counts() == {rejection_log.WRONG_ROLE: 1}
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
-    house.turn_until(lambda: house.refused().get(rejection_log.LEFT))
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))
 
 
-def test_a_silent_authenticated_peer_is_not_blamed_for_a_later_unfinished_handshake(house: House) -> None:
-    peer = house.call(FACULTY)
-    house.turn_until(lambda: peer.poll(1, zmq.POLLOUT) and not house.door._monitor._handshakes)
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
+def test_a_silent_authenticated_peer_is_not_blamed_for_a_later_unfinished_handshake(harness: ListenerHarness) -> None:
+    peer = harness.connect(FACULTY)
+    harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT) and not harness.listener._monitor._handshakes)
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
     with tcp.create_connection((host, int(port))):
-        house.turn_until(lambda: len(house.door._monitor._open) == 2)
+        harness.turn_until(lambda: len(harness.listener._monitor._open) == 2)
         peer.close()
-        house.turn_until(lambda: len(house.door._monitor._open) < 2)
-        assert not house.refused()
+        harness.turn_until(lambda: len(harness.listener._monitor._open) < 2)
+        assert not harness.refusal_counts()
 
 
 def greeting(mechanism: bytes) -> bytes:
@@ -318,7 +330,7 @@ def greeting(mechanism: bytes) -> bytes:
     return b"\xff" + bytes(8) + b"\x7f\x03\x00" + mechanism.ljust(20, b"\0") + bytes(32)
 
 
-BYTES = {
+INVALID_HANDSHAKES = {
     "null": (greeting(b"NULL") + b"\x04\x29\x05READY" + bytes(33), rejection_log.HANDSHAKE),
     "plain": (greeting(b"PLAIN"), rejection_log.HANDSHAKE),
     "http": (b"GET / HTTP/1.0\r\n\r\n", rejection_log.HANDSHAKE),
@@ -330,255 +342,270 @@ BYTES = {
 
 
 @pytest.fixture
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Shorten the handshake timeout. List this fixture before `house`."""
+def short_handshake_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shorten the handshake timeout. List this fixture before `harness`."""
     monkeypatch.setattr(sockets, "HANDSHAKE_IVL_MS", 1_000)
 
 
-@pytest.mark.parametrize("kind", BYTES)
-def test_bytes_that_are_no_handshake_are_refused_and_counted(impatient: None, house: House, kind: str) -> None:
-    data, reason = BYTES[kind]
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
-    with tcp.create_connection((host, int(port))) as stranger:
-        stranger.sendall(data)
-        house.turn_until(lambda: house.refused().get(reason))
-    assert house.refused() == {reason: 1}
+@pytest.mark.parametrize("kind", INVALID_HANDSHAKES)
+def test_invalid_handshake_is_refused_and_counted(
+    short_handshake_timeout: None, harness: ListenerHarness, kind: str
+) -> None:
+    data, reason = INVALID_HANDSHAKES[kind]
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
+    with tcp.create_connection((host, int(port))) as raw_peer:
+        raw_peer.sendall(data)
+        harness.turn_until(lambda: harness.refusal_counts().get(reason))
+    assert harness.refusal_counts() == {reason: 1}
 
 
-def test_a_connection_that_is_only_opened_and_closed_is_counted_as_left(house: House) -> None:
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
+def test_a_connection_that_is_only_opened_and_closed_is_counted_as_left(harness: ListenerHarness) -> None:
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
-    house.turn_until(lambda: house.refused().get(rejection_log.LEFT))
-    assert house.refused() == {rejection_log.LEFT: 1}
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))
+    assert harness.refusal_counts() == {rejection_log.LEFT: 1}
 
 
-def test_an_honest_peer_that_goes_is_not_counted(impatient: None, house: House) -> None:
-    """Not even while somebody else has not greeted yet."""
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
+def test_authenticated_peer_that_disconnects_is_not_counted_as_refused(
+    short_handshake_timeout: None, harness: ListenerHarness
+) -> None:
+    """This must hold even while another connection has not finished its handshake."""
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
     with tcp.create_connection((host, int(port))):
-        peer = house.call(FACULTY)
-        house.say(peer, b"", b"x")
-        house.turn_until(lambda: house.received)
+        peer = harness.connect(FACULTY)
+        harness.send(peer, b"", b"x")
+        harness.turn_until(lambda: harness.received)
         peer.close()
-        house.turn_until(lambda: house.refused())
-    assert house.refused() == {rejection_log.SILENT: 1}
+        harness.turn_until(lambda: harness.refusal_counts())
+    assert harness.refusal_counts() == {rejection_log.SILENT: 1}
 
 
-def test_a_revoked_session_ends_and_others_go_on(house: House) -> None:
-    revoked, other = house.call(FACULTY), house.call(OTHER)
-    for peer in (revoked, other):
-        house.say(peer, b"", b"before")
-    house.turn_until(lambda: len(house.received) == 2)
-    session = {one.session.peer.principal: one.session for one in house.received if one.session.peer}
-    remove_allowed(house.keys, FACULTY)
-    house.turn_until(lambda: house.refused().get(rejection_log.UNKNOWN_KEY))  # it was cut off, and came again
-    house.say(other, b"", b"after")
-    house.turn_until(lambda: len(house.received) == 3)
-    assert house.received[2].session == session[OTHER], "it was not cut off"
-    assert not revoked.poll(0, zmq.POLLOUT)
+def test_revoking_a_key_ends_only_its_own_session(harness: ListenerHarness) -> None:
+    revoked_peer, other_peer = harness.connect(FACULTY), harness.connect(OTHER)
+    for peer in (revoked_peer, other_peer):
+        harness.send(peer, b"", b"before")
+    harness.turn_until(lambda: len(harness.received) == 2)
+    session = {message.session.peer.principal: message.session for message in harness.received if message.session.peer}
+    remove_allowed(harness.keys, FACULTY)
+    harness.turn_until(
+        lambda: harness.refusal_counts().get(rejection_log.UNKNOWN_KEY)
+    )  # it was disconnected, and its reconnection refused
+    harness.send(other_peer, b"", b"after")
+    harness.turn_until(lambda: len(harness.received) == 3)
+    assert harness.received[2].session == session[OTHER], "the other session must stay open"
+    assert not revoked_peer.poll(0, zmq.POLLOUT)
 
 
-def test_a_revoked_key_that_could_not_come_here_ends_no_connection(house: House) -> None:
-    """One that has said nothing yet could be anybody's: its first message may be on its way."""
-    peer = house.call(FACULTY)
-    ends = house.keep(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
-    house.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
-    assert isinstance(house.security, CurveSecurity)
-    allowed = house.security.allow_list
-    remove_allowed(house.keys, PROGRAM)
-    house.turn_until(lambda: allowed.newest(PROGRAM) is None)
-    assert not ends.poll(100)
-    remove_allowed(house.keys, OTHER)
-    house.turn_until(lambda: ends.poll(1))
+def test_revoking_a_key_that_this_listener_never_admits_ends_no_connection(harness: ListenerHarness) -> None:
+    """A connection without messages has no known owner yet, so revoking any admissible key must close it."""
+    peer = harness.connect(FACULTY)
+    disconnects = harness.track(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
+    harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
+    assert isinstance(harness.security, CurveSecurity)
+    allow_list = harness.security.allow_list
+    remove_allowed(harness.keys, PROGRAM)
+    harness.turn_until(lambda: allow_list.newest(PROGRAM) is None)
+    assert not disconnects.poll(100)
+    remove_allowed(harness.keys, OTHER)
+    harness.turn_until(lambda: disconnects.poll(1))
 
 
-def test_what_a_revoked_session_said_before_it_ended_does_not_count(house: House) -> None:
-    peer, _ = house.heard(FACULTY, b"before")
-    remove_allowed(house.keys, FACULTY)
-    assert isinstance(house.security, CurveSecurity)
-    house.security.allow_list.refresh()
+def test_unread_messages_of_a_revoked_session_are_dropped(harness: ListenerHarness) -> None:
+    peer, _ = harness.open_session(FACULTY, b"before")
+    remove_allowed(harness.keys, FACULTY)
+    assert isinstance(harness.security, CurveSecurity)
+    harness.security.allow_list.refresh()
     for _ in range(3):
         peer.send_multipart([b"", b"after"])
-    assert house.door.socket.poll(60_000)
-    house.door.end_revoked()
-    house.turn_until(lambda: house.refused().get(rejection_log.REVOKED))
-    assert len(house.received) == 1
+    assert harness.listener.socket.poll(60_000)
+    harness.listener.end_revoked()
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.REVOKED))
+    assert len(harness.received) == 1
 
 
-def ended(house: House, session: PeerSession) -> bool:
-    """Whether libzmq has closed that connection, whatever has been told of it."""
+def is_closed(harness: ListenerHarness, session: PeerSession) -> bool:
+    """Return whether libzmq has closed the session's connection, even if it has not reported that yet."""
     try:
         return not stat.S_ISSOCK(os.fstat(session.fd).st_mode)
     except OSError:
         return True
 
 
-def chosen(house: House, own: Principal, route: bytes) -> Socket:
-    """A peer that asks for a route as libzmq draws them."""
-    peer = house.stranger()
-    CurveSecurity(house.keys, own, NAMES).call(peer, SERVER)
+def connect_with_route(harness: ListenerHarness, principal: Principal, route: bytes) -> Socket:
+    """Connect with a routing id that looks like one generated by libzmq."""
+    peer = harness.raw_peer()
+    CurveSecurity(harness.keys, principal, NAMES).call(peer, SERVER)
     peer.set(zmq.ROUTING_ID, route)
-    peer.connect(house.endpoint)
+    peer.connect(harness.endpoint)
     return peer
 
 
-def reaches(house: House, route: bytes) -> bool:
+def is_routable(harness: ListenerHarness, route: bytes) -> bool:
     try:
-        house.door.socket.send_multipart((route, b"", b"whoever you are"))
+        harness.listener.socket.send_multipart((route, b"", b"whoever you are"))
     except zmq.ZMQError:
         return False
     return True
 
 
-def test_an_answer_is_its_sessions_and_goes_to_nobody_who_has_its_route_by_now(house: House) -> None:
-    asking = chosen(house, FACULTY, b"\0abcd")
-    house.say(asking, b"", b"x")
-    house.turn_until(lambda: house.received)
-    session = house.received[0].session
-    assert house.door.send(session, b"", b"here") is None
-    house.turn_until(lambda: asking.poll(1))
-    asking.close()
-    house.turn_until(lambda: not reaches(house, b"\0abcd"))
-    heir = chosen(house, OTHER, b"\0abcd")
-    house.turn_until(lambda: reaches(house, b"\0abcd"))
-    assert house.door.send(session, b"", b"secret") == PEER_GONE
-    assert reaches(house, b"\0abcd")
+def test_reply_is_not_sent_to_a_new_peer_that_reuses_the_routing_id(harness: ListenerHarness) -> None:
+    first_peer = connect_with_route(harness, FACULTY, b"\0abcd")
+    harness.send(first_peer, b"", b"x")
+    harness.turn_until(lambda: harness.received)
+    session = harness.received[0].session
+    assert harness.listener.send(session, b"", b"here") is None
+    harness.turn_until(lambda: first_peer.poll(1))
+    first_peer.close()
+    harness.turn_until(lambda: not is_routable(harness, b"\0abcd"))
+    second_peer = connect_with_route(harness, OTHER, b"\0abcd")
+    harness.turn_until(lambda: is_routable(harness, b"\0abcd"))
+    assert harness.listener.send(session, b"", b"secret") == PEER_GONE
+    assert is_routable(harness, b"\0abcd")
     for _ in range(2):
-        house.turn_until(lambda: heir.poll(1))
-        assert heir.recv_multipart() == [b"", b"whoever you are"]
+        harness.turn_until(lambda: second_peer.poll(1))
+        assert second_peer.recv_multipart() == [b"", b"whoever you are"]
 
 
-def test_what_is_ready_for_a_revoked_session_is_not_said_and_counted(house: House) -> None:
-    peer, _ = house.heard(FACULTY, b"x")
-    remove_allowed(house.keys, FACULTY)
-    assert isinstance(house.security, CurveSecurity)
-    house.security.allow_list.refresh()
-    house.door.end_revoked()
-    assert house.door.send(house.received[0].session, b"", b"secret") == rejection_log.REVOKED
-    assert house.refused() == {rejection_log.REVOKED: 1}
+def test_reply_to_a_revoked_session_is_dropped_and_counted(harness: ListenerHarness) -> None:
+    peer, _ = harness.open_session(FACULTY, b"x")
+    remove_allowed(harness.keys, FACULTY)
+    assert isinstance(harness.security, CurveSecurity)
+    harness.security.allow_list.refresh()
+    harness.listener.end_revoked()
+    assert harness.listener.send(harness.received[0].session, b"", b"secret") == rejection_log.REVOKED
+    assert harness.refusal_counts() == {rejection_log.REVOKED: 1}
     assert not peer.poll(100)
 
 
-def test_a_session_with_the_descriptor_of_one_that_ended_is_answered(house: House) -> None:
-    """Though the end of that one is told of after what this one has said was read."""
-    assert house.door._monitor is not None
-    house.loop.unregister(house.door._monitor.events)
-    first, session = house.heard(FACULTY, b"first")
-    first.close()
-    house.turn_until(lambda: ended(house, session))
-    second, other = house.heard(FACULTY, b"another")
-    while other.fd != session.fd:  # a lower one may be free, too, or the peer itself has taken this one
-        second.close()
-        second, other = house.heard(FACULTY, b"another")
-    house.loop.register(house.door._monitor.events, house.door._monitor.on_ready)
-    assert house.door.send(house.received[-1].session, b"", b"answer") is None
-    house.turn_until(lambda: second.poll(1))
+def test_session_that_reuses_a_closed_descriptor_receives_its_reply(harness: ListenerHarness) -> None:
+    """The old connection's disconnect event is processed only after the new session's message was read."""
+    assert harness.listener._monitor is not None
+    harness.loop.unregister(harness.listener._monitor.events)
+    first_peer, session = harness.open_session(FACULTY, b"first")
+    first_peer.close()
+    harness.turn_until(lambda: is_closed(harness, session))
+    second_peer, second_session = harness.open_session(FACULTY, b"another")
+    while second_session.fd != session.fd:  # retry until the descriptor number is reused
+        second_peer.close()
+        second_peer, second_session = harness.open_session(FACULTY, b"another")
+    harness.loop.register(harness.listener._monitor.events, harness.listener._monitor.on_ready)
+    assert harness.listener.send(harness.received[-1].session, b"", b"answer") is None
+    harness.turn_until(lambda: second_peer.poll(1))
 
 
-def test_who_is_read_after_the_end_of_his_connection_is_heard_and_not_answered(house: House) -> None:
-    house.loop.unregister(house.door.socket)
-    peer = house.call(FACULTY)
-    house.say(peer, b"", b"last words")
-    house.turn_until(lambda: house.door.socket.poll(1))
-    assert house.door._monitor is not None
-    watch = house.door._monitor
-    house.turn_until(lambda: watch._open)
-    (fd,) = watch._open
+def test_message_read_after_its_connection_closed_is_delivered_but_gets_no_reply(harness: ListenerHarness) -> None:
+    harness.loop.unregister(harness.listener.socket)
+    peer = harness.connect(FACULTY)
+    harness.send(peer, b"", b"last words")
+    harness.turn_until(lambda: harness.listener.socket.poll(1))
+    assert harness.listener._monitor is not None
+    monitor = harness.listener._monitor
+    harness.turn_until(lambda: monitor._open)
+    (fd,) = monitor._open
     peer.close()
-    # libzmq tells of an end a moment before it closes the descriptor.
-    house.turn_until(lambda: not watch._open and address_of(fd) == UNKNOWN_ADDRESS)
-    house.loop.register(house.door.socket, house._on_ready)
-    house.turn_until(lambda: house.received)
-    assert house.door.send(house.received[0].session, b"", b"answer") == PEER_GONE
-    assert not house.door._sessions
+    # libzmq reports a disconnection just before it closes the descriptor.
+    harness.turn_until(lambda: not monitor._open and address_of(fd) == UNKNOWN_ADDRESS)
+    harness.loop.register(harness.listener.socket, harness._on_ready)
+    harness.turn_until(lambda: harness.received)
+    assert harness.listener.send(harness.received[0].session, b"", b"answer") == PEER_GONE
+    assert not harness.listener._sessions
 
 
-def test_a_new_key_of_its_own_asks_for_sockets_anew_and_astrangers_does_not(house: House) -> None:
-    house.make(principals.faculty(5))
-    house.heard(principals.faculty(5), b"x")
-    assert not house.idle.must_reopen
-    house.make(SERVER)
-    house.turn_until(lambda: house.idle.must_reopen)
+def test_sockets_must_reopen_only_when_the_servers_own_key_changes(harness: ListenerHarness) -> None:
+    harness.create_keys(principals.faculty(5))
+    harness.open_session(principals.faculty(5), b"x")
+    assert not harness.idle.must_reopen
+    harness.create_keys(SERVER)
+    harness.turn_until(lambda: harness.idle.must_reopen)
 
 
-def test_a_door_whose_authenticator_is_dead_lets_nobody_in(tmp_path: Path) -> None:
-    house = House(tmp_path, asked=False)
-    peer = house.call(FACULTY)
+def test_listener_without_a_working_authenticator_admits_no_peer(tmp_path: Path) -> None:
+    harness = ListenerHarness(tmp_path, has_authenticator=False)
+    peer = harness.connect(FACULTY)
     assert not peer.poll(1_500, zmq.POLLOUT), "far longer than a handshake takes"
-    assert not house.received
-    house.close()
+    assert not harness.received
+    harness.close()
 
 
-def test_without_security_everybody_is_let_in_and_nobody_is_known(tmp_path: Path) -> None:
-    house = House(tmp_path, security=False)
-    stranger = house.stranger()
-    stranger.connect(house.endpoint)
-    stranger.send_multipart([b"", b"x"])
-    house.turn_until(lambda: house.received)
-    assert house.received[0].session.peer is None
-    house.turn_until(lambda: house.authenticator.deadline() > house.loop.clock().boot_us)  # nor does it spin
-    house.close()
+def test_without_security_every_peer_is_admitted_anonymously(tmp_path: Path) -> None:
+    harness = ListenerHarness(tmp_path, security=False)
+    raw_peer = harness.raw_peer()
+    raw_peer.connect(harness.endpoint)
+    raw_peer.send_multipart([b"", b"x"])
+    harness.turn_until(lambda: harness.received)
+    assert harness.received[0].session.peer is None
+    harness.turn_until(lambda: harness.authenticator.deadline() > harness.loop.clock().boot_us)  # no busy loop
+    harness.close()
 
 
-def test_a_key_that_is_let_in_besides_ends_no_connection(house: House) -> None:
-    """Nor one on which nothing was read yet: whoever asks once and waits would wait in vain."""
-    quiet, watch = house.call(FACULTY), house.door._monitor
-    assert watch is not None
-    house.turn_until(lambda: quiet.poll(1, zmq.POLLOUT))
-    events = sockets.monitor(house._strangers, quiet, zmq.EVENT_DISCONNECTED)
-    seventh = principals.faculty(7)
-    house.make(seventh)
-    house.turn_until(lambda: isinstance(house.security, CurveSecurity) and house.security.allow_list.newest(seventh))
-    house.say(quiet, b"", b"still there")
-    house.turn_until(lambda: house.received)
+def test_allowing_another_key_ends_no_connection(harness: ListenerHarness) -> None:
+    """This includes connections without messages so far, whose client might otherwise wait forever for a reply."""
+    silent_peer, monitor = harness.connect(FACULTY), harness.listener._monitor
+    assert monitor is not None
+    harness.turn_until(lambda: silent_peer.poll(1, zmq.POLLOUT))
+    events = sockets.monitor(harness._client_context, silent_peer, zmq.EVENT_DISCONNECTED)
+    new_principal = principals.faculty(7)
+    harness.create_keys(new_principal)
+    harness.turn_until(
+        lambda: isinstance(harness.security, CurveSecurity) and harness.security.allow_list.newest(new_principal)
+    )
+    harness.send(silent_peer, b"", b"still there")
+    harness.turn_until(lambda: harness.received)
     assert not events.poll(0)
-    quiet.disable_monitor()
+    silent_peer.disable_monitor()
     events.close()
 
 
-def test_a_door_that_rests_is_read_again_when_its_time_has_come(house: House) -> None:
-    peer, _ = house.heard(FACULTY, b"first")
-    house.door.rest(SOON_US)
-    house.door.rest(2 * SOON_US)
-    assert house.door.deadline() == 2 * SOON_US
+def test_paused_listener_resumes_reading_at_its_latest_deadline(harness: ListenerHarness) -> None:
+    peer, _ = harness.open_session(FACULTY, b"first")
+    harness.listener.rest(SOON_US)
+    harness.listener.rest(2 * SOON_US)
+    assert harness.listener.deadline() == 2 * SOON_US
     peer.send_multipart((b"", b"second"))
-    while not house.door.socket.poll(1, zmq.POLLIN):
-        house.loop.turn(house.idle)
-    house.door.tick(ClockReading(SOON_US, 0))
-    house.loop.turn(house.idle)
-    assert len(house.received) == 1, "it still rests"
-    house.door.tick(ClockReading(2 * SOON_US, 0))
-    house.turn_until(lambda: len(house.received) == 2)
-    assert house.door.deadline() is None
-    house.door.rest(3 * SOON_US)  # and is closed at rest
+    while not harness.listener.socket.poll(1, zmq.POLLIN):
+        harness.loop.turn(harness.idle)
+    harness.listener.tick(ClockReading(SOON_US, 0))
+    harness.loop.turn(harness.idle)
+    assert len(harness.received) == 1, "reading is still paused"
+    harness.listener.tick(ClockReading(2 * SOON_US, 0))
+    harness.turn_until(lambda: len(harness.received) == 2)
+    assert harness.listener.deadline() is None
+    harness.listener.rest(3 * SOON_US)  # teardown must also work while paused
 
 
-class LeftUnread:
-    """A frame that a connection left when it ended, as libzmq hands it on: with a descriptor that is another's now."""
+class StaleFrame:
+    """An unread frame of a closed connection, whose descriptor now belongs to another connection."""
 
     def __init__(self, fd: int) -> None:
-        self._told = {zmq.SRCFD: fd, "User-Id": f"{OTHER}#0123456789abcdef", "Socket-Type": "REQ", "Peer-Address": ""}
+        self._properties = {
+            zmq.SRCFD: fd,
+            "User-Id": f"{OTHER}#0123456789abcdef",
+            "Socket-Type": "REQ",
+            "Peer-Address": "",
+        }
 
     def get(self, name: int | str) -> object:
-        return self._told[name]
+        return self._properties[name]
 
 
-@pytest.mark.parametrize("earlier", [1, 1 << 20])
-def test_what_an_ended_connection_left_unread_takes_nobodys_answer(house: House, earlier: int) -> None:
-    peer, session = house.heard(FACULTY, b"asked")
-    drawn = (int.from_bytes(session.route[1:]) - earlier) % (1 << 32)
-    gone = house.door._session(b"\0" + drawn.to_bytes(4), LeftUnread(session.fd))  # type: ignore[arg-type]
-    assert house.door.is_over(gone)
-    assert house.door.send(session, b"", b"answer") is None
-    house.turn_until(lambda: peer.poll(1))
+@pytest.mark.parametrize("route_offset", [1, 1 << 20])
+def test_stale_frame_does_not_displace_the_session_that_reuses_its_descriptor(
+    harness: ListenerHarness, route_offset: int
+) -> None:
+    peer, session = harness.open_session(FACULTY, b"asked")
+    stale_route = (int.from_bytes(session.route[1:]) - route_offset) % (1 << 32)
+    stale_session = harness.listener._session(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
+    assert harness.listener.is_over(stale_session)
+    assert harness.listener.send(session, b"", b"answer") is None
+    harness.turn_until(lambda: peer.poll(1))
     assert peer.recv_multipart() == [b"", b"answer"]
 
 
-def test_a_connection_made_later_has_the_descriptor_of_one_whose_last_words_were_read_late(house: House) -> None:
-    peer, session = house.heard(FACULTY, b"asked")
-    house.door._forget(session.fd)
-    drawn = (int.from_bytes(session.route[1:]) - 1) % (1 << 32)
-    house.door._session(b"\0" + drawn.to_bytes(4), LeftUnread(session.fd))  # type: ignore[arg-type]
+def test_newer_connection_reclaims_its_descriptor_from_a_stale_session(harness: ListenerHarness) -> None:
+    peer, session = harness.open_session(FACULTY, b"asked")
+    harness.listener._forget(session.fd)
+    stale_route = (int.from_bytes(session.route[1:]) - 1) % (1 << 32)
+    harness.listener._session(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
     peer.send_multipart((b"", b"asked again"))
-    house.turn_until(lambda: len(house.received) == 2)
-    assert house.door.send(session, b"", b"answer") is None
+    harness.turn_until(lambda: len(harness.received) == 2)
+    assert harness.listener.send(session, b"", b"answer") is None

@@ -1,4 +1,4 @@
-"""What nobody gets at a door, on real sockets: the room of others, and more of this process's memory than its share."""
+"""Listener limits on real sockets: a peer cannot take others' connections or more than its share of memory."""
 
 from __future__ import annotations
 
@@ -26,37 +26,35 @@ from nodes.transport.unread_data_limit import (
     UnreadDataLimiter,
     unread_bytes_max,
 )
-from tests.unit.transport.test_listener import FACULTY, NAMES, OTHER, SERVER, House
+from tests.unit.transport.test_listener import FACULTY, NAMES, OTHER, SERVER, ListenerHarness
 from tests.unit.transport.zmtp import MORE, connect, frame
 
-Make = Callable[..., House]
+HarnessFactory = Callable[..., ListenerHarness]
 
-ENOUGH_BYTES = 2 * SUBSCRIBER_BYTES_MAX
-HEARD_WITHIN_MS = 60_000
-"""By default a peer is given up that says nothing for as long as the pause between two heartbeats."""
-"""Of heartbeats, to be taken for a flood if they were something else."""
+FLOOD_BYTES = 2 * SUBSCRIBER_BYTES_MAX
+HEARTBEAT_TIMEOUT_MS = 60_000
+"""Set explicitly, because the default timeout equals the heartbeat interval, which is 1 ms in these tests."""
 
 
 @pytest.fixture
-def make(tmp_path: Path) -> Iterator[Make]:
-    made: list[House] = []
+def make_harness(tmp_path: Path) -> Iterator[HarnessFactory]:
+    harnesses: list[ListenerHarness] = []
 
-    def make(*, security: bool = True, limits: ConnectionLimits | None = None) -> House:
-        made.append(House(tmp_path, security=security, limits=limits))
-        return made[-1]
+    def make_harness(*, security: bool = True, limits: ConnectionLimits | None = None) -> ListenerHarness:
+        harnesses.append(ListenerHarness(tmp_path, security=security, limits=limits))
+        return harnesses[-1]
 
-    yield make
-    for house in made:
-        house.close()
+    yield make_harness
+    for harness in harnesses:
+        harness.close()
 
 
-def knock(house: House) -> tcp.socket:
-    """A TCP connection that says nothing."""
-    host, port = house.endpoint.removeprefix("tcp://").split(":")
+def open_silent_connection(harness: ListenerHarness) -> tcp.socket:
+    host, port = harness.endpoint.removeprefix("tcp://").split(":")
     return tcp.create_connection((host, int(port)))
 
 
-def is_ended(peer: tcp.socket) -> bool:
+def is_closed_by_listener(peer: tcp.socket) -> bool:
     peer.settimeout(5)
     try:
         while peer.recv(4_096):
@@ -68,213 +66,217 @@ def is_ended(peer: tcp.socket) -> bool:
     return True
 
 
-def is_refused(house: House, reason: str, count: int) -> bool:
-    return house.refused().get(reason, 0) == count
+def is_refused(harness: ListenerHarness, reason: str, count: int) -> bool:
+    return harness.refusal_counts().get(reason, 0) == count
 
 
-def refused_at(house: House, door: str) -> dict[str, int]:
-    counts = house.authenticator.refusals.counts
-    return {reason: count for (one, reason), count in counts.items() if count and one == door}
+def refused_at(harness: ListenerHarness, listener_name: str) -> dict[str, int]:
+    counts = harness.authenticator.refusals.counts
+    return {reason: count for (name, reason), count in counts.items() if count and name == listener_name}
 
 
-def test_strangers_beyond_their_room_are_ended_the_oldest_first(make: Make) -> None:
-    house = make(security=False, limits=ConnectionLimits(8, 3))
-    strangers = []
+def test_oldest_unidentified_connections_beyond_the_limit_are_closed(make_harness: HarnessFactory) -> None:
+    harness = make_harness(security=False, limits=ConnectionLimits(8, 3))
+    raw_peers = []
     for count in range(1, 6):
-        strangers.append(connect(house.endpoint))  # libzmq itself ends none of these
-        turned_away = max(count - 3, 0)
-        house.turn_until(partial(is_refused, house, rejection_log.TOO_MANY, turned_away))
-    assert all(map(is_ended, strangers[:2]))
-    assert house.refused() == {rejection_log.TOO_MANY: 2}, "each is counted once, for what it was ended for"
-    for stranger in strangers:
-        stranger.close()
+        raw_peers.append(connect(harness.endpoint))  # libzmq itself would close none of these
+        evicted_count = max(count - 3, 0)
+        harness.turn_until(partial(is_refused, harness, rejection_log.TOO_MANY, evicted_count))
+    assert all(map(is_closed_by_listener, raw_peers[:2]))
+    assert harness.refusal_counts() == {rejection_log.TOO_MANY: 2}, "each eviction is counted once"
+    for raw_peer in raw_peers:
+        raw_peer.close()
 
 
-def test_strangers_push_no_peer_out_and_keep_none_from_coming_in(make: Make) -> None:
-    house = make(limits=ConnectionLimits(2, 2))
-    first = house.call(FACULTY)
-    house.say(first, b"", b"first")
-    house.turn_until(lambda: house.received)
-    strangers = [knock(house) for _ in range(20)]
-    second = house.call(OTHER)
-    house.say(second, b"", b"second")
-    house.turn_until(lambda: len(house.received) == 2)
-    house.say(first, b"", b"again")
-    house.turn_until(lambda: len(house.received) == 3)
-    assert house.received[2].session == house.received[0].session, "it was never ended"
-    assert house.refused()[rejection_log.TOO_MANY] >= 18
-    for stranger in strangers:
-        stranger.close()
+def test_silent_connections_neither_evict_nor_block_authenticated_peers(make_harness: HarnessFactory) -> None:
+    harness = make_harness(limits=ConnectionLimits(2, 2))
+    first_peer = harness.connect(FACULTY)
+    harness.send(first_peer, b"", b"first")
+    harness.turn_until(lambda: harness.received)
+    raw_peers = [open_silent_connection(harness) for _ in range(20)]
+    second_peer = harness.connect(OTHER)
+    harness.send(second_peer, b"", b"second")
+    harness.turn_until(lambda: len(harness.received) == 2)
+    harness.send(first_peer, b"", b"again")
+    harness.turn_until(lambda: len(harness.received) == 3)
+    assert harness.received[2].session == harness.received[0].session, "the first session must stay open"
+    assert harness.refusal_counts()[rejection_log.TOO_MANY] >= 18
+    for raw_peer in raw_peers:
+        raw_peer.close()
 
 
-def test_a_key_with_many_connections_costs_only_its_own(make: Make) -> None:
-    house = make(limits=ConnectionLimits(4, 16))
-    other = house.call(OTHER)
-    house.say(other, b"", b"x")
-    house.turn_until(lambda: house.received)
-    greedy = [house.call(FACULTY) for _ in range(8)]
-    for peer in greedy:
-        house.say(peer, b"", b"greedy")
-    house.turn_until(lambda: house.refused().get(rejection_log.TOO_MANY, 0) >= 5)
-    house.say(other, b"", b"again")
-    house.turn_until(lambda: house.received[-1].frames == [b"", b"again"])
-    assert house.received[-1].session == house.received[0].session
+def test_key_with_too_many_connections_loses_only_its_own(make_harness: HarnessFactory) -> None:
+    harness = make_harness(limits=ConnectionLimits(4, 16))
+    other_peer = harness.connect(OTHER)
+    harness.send(other_peer, b"", b"x")
+    harness.turn_until(lambda: harness.received)
+    greedy_peers = [harness.connect(FACULTY) for _ in range(8)]
+    for peer in greedy_peers:
+        harness.send(peer, b"", b"greedy")
+    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.TOO_MANY, 0) >= 5)
+    harness.send(other_peer, b"", b"again")
+    harness.turn_until(lambda: harness.received[-1].frames == [b"", b"again"])
+    assert harness.received[-1].session == harness.received[0].session
 
 
-def test_a_message_without_end_ends_its_connection(make: Make) -> None:
-    """libzmq hands on whole messages only, and gathers the parts of this one for ever."""
-    house = make(security=False)
-    with connect(house.endpoint) as hostile:
-        house.turn_until(lambda: flooded(hostile, 16 * frame(bytes(1 << 20), MORE)))
-        house.turn_until(lambda: rejection_log.OVERRUN in house.refused())
-    assert house.refused() == {rejection_log.OVERRUN: 1}
-    assert not house.received
+def test_endless_multipart_message_closes_its_connection(make_harness: HarnessFactory) -> None:
+    """libzmq delivers only complete messages, so it would buffer these parts without limit."""
+    harness = make_harness(security=False)
+    with connect(harness.endpoint) as attacker:
+        harness.turn_until(lambda: send_until_closed(attacker, 16 * frame(bytes(1 << 20), MORE)))
+        harness.turn_until(lambda: rejection_log.OVERRUN in harness.refusal_counts())
+    assert harness.refusal_counts() == {rejection_log.OVERRUN: 1}
+    assert not harness.received
 
 
-def flooded(hostile: tcp.socket, said: bytes) -> bool:
-    """Say it once more; true when the other end takes nothing any more."""
+def send_until_closed(attacker: tcp.socket, data: bytes) -> bool:
+    """Send the data once, and return whether the listener has closed the connection."""
     try:
-        hostile.settimeout(1)
-        hostile.sendall(said)
+        attacker.settimeout(1)
+        attacker.sendall(data)
     except (BrokenPipeError, ConnectionResetError):
         return True
     except TimeoutError:
-        pass  # the door's loop must turn first
+        pass  # the listener's loop must run first
     return False
 
 
-def test_a_peer_that_is_held_back_is_not_taken_for_a_hostile_one(make: Make) -> None:
-    """It fills the queue of its connection and every buffer of the kernel with the longest messages there are."""
-    house = make(security=False)
+def test_peer_under_backpressure_is_not_treated_as_hostile(make_harness: HarnessFactory) -> None:
+    """The peer fills its libzmq queue and the kernel's buffers with messages of the maximum size."""
+    harness = make_harness(security=False)
     message = frame(b"", MORE) + frame(bytes(MESSAGE_BYTES_MAX))
-    watch, said, ended = UnreadDataLimiter(), 0, deque[DroppedConnection]()
-    watch.add(house.door, ended)
-    with connect(house.endpoint) as peer:
+    limiter, sent_count, dropped = UnreadDataLimiter(), 0, deque[DroppedConnection]()
+    limiter.add(harness.listener, dropped)
+    with connect(harness.endpoint) as peer:
         peer.settimeout(0.3)
-        rest = memoryview(message)
+        unsent = memoryview(message)
         with suppress(TimeoutError):
             while True:
-                rest = rest[peer.send(rest) :]
-                if not rest:
-                    said, rest = said + 1, memoryview(message)
+                unsent = unsent[peer.send(unsent) :]
+                if not unsent:
+                    sent_count, unsent = sent_count + 1, memoryview(message)
         for _ in range(3):
-            watch.check()
-        assert said >= sockets.UNREAD_MAX
+            limiter.check()
+        assert sent_count >= sockets.UNREAD_MAX
         peer.setblocking(False)
 
         def is_all_read() -> bool:
-            nonlocal rest
+            nonlocal unsent
             with suppress(BlockingIOError):
-                rest = rest[peer.send(rest) :]
-            watch.check()
-            return not rest and len(house.received) == said + 1
+                unsent = unsent[peer.send(unsent) :]
+            limiter.check()
+            return not unsent and len(harness.received) == sent_count + 1
 
-        house.turn_until(is_all_read)
-    watch.close()
-    assert not ended
-    assert not house.refused()
+        harness.turn_until(is_all_read)
+    limiter.close()
+    assert not dropped
+    assert not harness.refusal_counts()
 
 
-def test_a_message_of_too_many_parts_is_read_over_and_ends_its_connection(make: Make) -> None:
-    house = make(security=False)
+def test_message_with_too_many_parts_is_discarded_and_closes_its_connection(make_harness: HarnessFactory) -> None:
+    harness = make_harness(security=False)
     parts = frame(b"", MORE) * (3 * PARTS_SKIPPED_MAX) + frame(b"")
-    with connect(house.endpoint) as hostile, connect(house.endpoint) as other:
-        hostile.sendall(parts)
-        other.sendall(frame(b"", MORE) + frame(b"x"))
-        house.turn_until(lambda: house.received and house.refused())
-        assert is_ended(hostile)
-    assert [one.frames for one in house.received] == [[b"", b"x"]]
-    assert house.refused() == {rejection_log.OVERRUN: 1}
+    with connect(harness.endpoint) as attacker, connect(harness.endpoint) as other_peer:
+        attacker.sendall(parts)
+        other_peer.sendall(frame(b"", MORE) + frame(b"x"))
+        harness.turn_until(lambda: harness.received and harness.refusal_counts())
+        assert is_closed_by_listener(attacker)
+    assert [message.frames for message in harness.received] == [[b"", b"x"]]
+    assert harness.refusal_counts() == {rejection_log.OVERRUN: 1}
 
 
-def test_who_subscribes_without_end_is_ended_and_others_listen_on(make: Make) -> None:
-    """libzmq keeps every subscription, and takes them in within one call for as long as they come."""
-    house = make(security=False)
-    pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+def test_subscription_flood_is_disconnected_while_other_subscribers_continue(make_harness: HarnessFactory) -> None:
+    """libzmq stores every subscription, and keeps reading them in a single call for as long as they arrive."""
+    harness = make_harness(security=False)
+    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", OPEN)
+    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     endpoint = sockets.bound_endpoint(pub)
-    honest = house.keep(sockets.heartbeat_sub(house._strangers, endpoint, b"", SERVER, OPEN))
+    subscriber = harness.track(sockets.heartbeat_sub(harness._client_context, endpoint, b"", SERVER, OPEN))
 
     def flood() -> None:
-        with connect(endpoint, b"SUB") as hostile:
-            while not flooded(hostile, b"".join(frame(b"\x01" + os.urandom(900)) for _ in range(100))):
+        with connect(endpoint, b"SUB") as attacker:
+            while not send_until_closed(attacker, b"".join(frame(b"\x01" + os.urandom(900)) for _ in range(100))):
                 pass
 
-    hostile = Thread(target=flood)
-    hostile.start()
-    house.turn_until(lambda: rejection_log.OVERRUN in refused_at(house, authorization.HEARTBEATS))
-    hostile.join()
+    attacker = Thread(target=flood)
+    attacker.start()
+    harness.turn_until(lambda: rejection_log.OVERRUN in refused_at(harness, authorization.HEARTBEATS))
+    attacker.join()
 
-    def hears() -> int:
+    def is_received() -> int:
         pub.send(b"beat", zmq.NOBLOCK)
-        return honest.poll(1)
+        return subscriber.poll(1)
 
-    house.turn_until(hears)
-    assert refused_at(house, authorization.HEARTBEATS) == {rejection_log.OVERRUN: 1}
-    beats.close()
+    harness.turn_until(is_received)
+    assert refused_at(harness, authorization.HEARTBEATS) == {rejection_log.OVERRUN: 1}
+    heartbeat_listener.close()
 
 
 @pytest.mark.parametrize("security", [True, False])
-def test_a_subscriber_that_sends_heartbeats_stays(make: Make, security: bool) -> None:
-    """As fast as libzmq can, so that it soon has sent more than all its subscriptions may take."""
-    house = make(security=security)
-    pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", house.security)
-    sub = house.stranger(zmq.SUB)
+def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: HarnessFactory, security: bool) -> None:
+    """Heartbeats are sent at the maximum rate, so that their total soon exceeds the limit for subscriptions."""
+    harness = make_harness(security=security)
+    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", harness.security)
+    sub = harness.raw_peer(zmq.SUB)
     sub.set(zmq.HEARTBEAT_IVL, 1)
-    sub.set(zmq.HEARTBEAT_TIMEOUT, HEARD_WITHIN_MS)
+    sub.set(zmq.HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS)
     sub.set(zmq.SUBSCRIBE, b"")
-    (CurveSecurity(house.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
+    (CurveSecurity(harness.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
     sub.connect(sockets.bound_endpoint(pub))
-    with closing(Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)) as beats:
-        house.turn_until(lambda: beats._limiter._owners)
-        [fd] = beats._limiter._owners
-        house.turn_until(
-            lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or refused_at(house, authorization.HEARTBEATS)
+    with closing(
+        Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
+    ) as heartbeat_listener:
+        harness.turn_until(lambda: heartbeat_listener._limiter._owners)
+        [fd] = heartbeat_listener._limiter._owners
+        harness.turn_until(
+            lambda: (received_bytes(fd) or 0) > FLOOD_BYTES or refused_at(harness, authorization.HEARTBEATS)
         )
-        assert not refused_at(house, authorization.HEARTBEATS)
+        assert not refused_at(harness, authorization.HEARTBEATS)
 
 
-def test_a_client_that_sends_nothing_but_heartbeats_stays(make: Make, monkeypatch: pytest.MonkeyPatch) -> None:
-    # a day's would take a day
+def test_client_that_sends_only_zmtp_heartbeats_stays_connected(
+    make_harness: HarnessFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Lower the limit, which heartbeats would take a day to reach.
     monkeypatch.setattr(unread_data_limit, "unread_bytes_max", lambda _: SUBSCRIBER_BYTES_MAX)
-    house = make(security=False)
-    dealer = house.stranger()
+    harness = make_harness(security=False)
+    dealer = harness.raw_peer()
     dealer.set(zmq.HEARTBEAT_IVL, 1)
-    dealer.set(zmq.HEARTBEAT_TIMEOUT, HEARD_WITHIN_MS)
-    dealer.connect(house.endpoint)
-    house.say(dealer, b"", b"hello")
-    house.turn_until(lambda: house.received)
-    fd = house.received[0].session.fd
-    house.turn_until(lambda: (received_bytes(fd) or 0) > ENOUGH_BYTES or house.refused())
-    assert not house.refused()
+    dealer.set(zmq.HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS)
+    dealer.connect(harness.endpoint)
+    harness.send(dealer, b"", b"hello")
+    harness.turn_until(lambda: harness.received)
+    fd = harness.received[0].session.fd
+    harness.turn_until(lambda: (received_bytes(fd) or 0) > FLOOD_BYTES or harness.refusal_counts())
+    assert not harness.refusal_counts()
 
 
-def test_a_door_knows_whose_a_subscription_is(make: Make) -> None:
-    house = make()
-    pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", house.security)
-    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
-    curve = CurveSecurity(house.keys, FACULTY, NAMES)
-    house.keep(sockets.heartbeat_sub(house._strangers, sockets.bound_endpoint(pub), b"", SERVER, curve))
-    house.turn_until(lambda: any(beats._limiter._owned))
-    assert [owner.partition("#")[0] for owner in beats._limiter._owned] == [str(FACULTY)]
-    beats.close()
+def test_subscriber_connection_is_attributed_to_its_principal(make_harness: HarnessFactory) -> None:
+    harness = make_harness()
+    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", harness.security)
+    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
+    curve = CurveSecurity(harness.keys, FACULTY, NAMES)
+    harness.track(sockets.heartbeat_sub(harness._client_context, sockets.bound_endpoint(pub), b"", SERVER, curve))
+    harness.turn_until(lambda: any(heartbeat_listener._limiter._owned))
+    assert [owner.partition("#")[0] for owner in heartbeat_listener._limiter._owned] == [str(FACULTY)]
+    heartbeat_listener.close()
 
 
-def test_the_last_subscriber_may_go_and_others_come(make: Make) -> None:
-    house = make(security=False)
-    pub = sockets.heartbeat_pub(house.context, "tcp://127.0.0.1:*", OPEN)
-    beats = Listener(authorization.HEARTBEATS, pub, house.authenticator, house.loop, house.context)
+def test_new_subscriber_can_connect_after_the_last_one_left(make_harness: HarnessFactory) -> None:
+    harness = make_harness(security=False)
+    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", OPEN)
+    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))
-            house.turn_until(lambda: beats._limiter._owned)
-        house.turn_until(lambda: not beats._limiter._owned)
-    house.turn_until(lambda: not pub.poll(0))
-    assert not refused_at(house, authorization.HEARTBEATS)
-    beats.close()
+            harness.turn_until(lambda: heartbeat_listener._limiter._owned)
+        harness.turn_until(lambda: not heartbeat_listener._limiter._owned)
+    harness.turn_until(lambda: not pub.poll(0))
+    assert not refused_at(harness, authorization.HEARTBEATS)
+    heartbeat_listener.close()
 
 
-def test_the_bound_follows_from_the_options_of_the_socket(make: Make) -> None:
-    house = make()
-    least = sockets.UNREAD_MAX * MESSAGE_BYTES_MAX
-    assert least < unread_bytes_max(house.door.socket) < 4 * least
+def test_unread_bytes_limit_is_derived_from_the_socket_options(make_harness: HarnessFactory) -> None:
+    harness = make_harness()
+    minimum_bytes = sockets.UNREAD_MAX * MESSAGE_BYTES_MAX
+    assert minimum_bytes < unread_bytes_max(harness.listener.socket) < 4 * minimum_bytes

@@ -1,4 +1,4 @@
-"""A connection that libzmq would give up for ever is made again, whatever came instead of a peer."""
+"""The watchdog reconnects in the cases where libzmq would give up permanently."""
 
 from __future__ import annotations
 
@@ -27,34 +27,33 @@ SERVER, OTHER = map(principals.server, NAMES)
 GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00"
 
 
-class Caller:
-    """A process that listens to one server; `again` counts how often it had to be made to."""
+class Subscriber:
+    """A process that subscribes to one server, and counts the watchdog's reconnections."""
 
     def __init__(self, keys: Path, stack: ExitStack) -> None:
-        for own in (SERVER, OTHER):
-            made = new_keys(own, "2026-01-31T12:00:00Z")
-            save_secret(keys, made)
-            save_allowed(keys, made.public)
+        for principal in (SERVER, OTHER):
+            new_key_pair = new_keys(principal, "2026-01-31T12:00:00Z")
+            save_secret(keys, new_key_pair)
+            save_allowed(keys, new_key_pair.public)
         self._keys, self._stack = keys, stack
         self.loop, self.context = Loop(), sockets.context()
         stack.callback(self.context.term)
         stack.callback(self.loop.close)
-        self.calls = Reconnector(self.loop, self.context)
-        self.heard: list[list[bytes]] = []
-        self.again = 0
+        self.reconnector = Reconnector(self.loop, self.context)
+        self.received: list[list[bytes]] = []
+        self.reconnects = 0
 
-    def call(self, port: int) -> None:
-        """Subscribe to whoever is there."""
+    def subscribe(self, port: int) -> None:
         sub = sockets.beacon_sub(
             self.context, f"tcp://127.0.0.1:{port}", SERVER, CurveSecurity(self._keys, OTHER, NAMES)
         )
         self._stack.callback(sub.close)
-        self.loop.register(sub, lambda now: self.heard.append(sub.recv_multipart()))
-        self.calls.keep(sub)
-        self._stack.callback(self.calls.drop, sub)
+        self.loop.register(sub, lambda now: self.received.append(sub.recv_multipart()))
+        self.reconnector.keep(sub)
+        self._stack.callback(self.reconnector.drop, sub)
 
     def serve(self, port: int | None = None) -> sockets.Socket:
-        """The server's beacons, and somebody who lets the caller in."""
+        """Start the server's beacon publisher and its authenticator."""
         context, security = sockets.context(), CurveSecurity(self._keys, SERVER, NAMES)
         self._stack.callback(context.term)
         self._stack.callback(Authenticator(security, self.loop, context, NODES_ALONE).close)
@@ -66,95 +65,96 @@ class Caller:
         return 0
 
     def on_turn(self, now: ClockReading) -> None:
-        self.again += self.calls.tick(now)
+        self.reconnects += self.reconnector.tick(now)
 
-    def turn_until(self, fact: Callable[[], object]) -> None:
-        """Until it is so (pytest's own time limit ends a wait in vain)."""
-        while not fact():
+    def turn_until(self, condition: Callable[[], object]) -> None:
+        """Run the loop until the condition holds. pytest's timeout limits the wait."""
+        while not condition():
             self.loop.turn(self)
 
-    def was_made_to(self, again: int) -> bool:
-        """Call so often."""
-        return self.again >= again
+    def has_reconnected(self, reconnects: int) -> bool:
+        return self.reconnects >= reconnects
 
-    def hears(self, pub: sockets.Socket) -> bool:
-        """Whether something came in this turn. Ask again until it does: what is said now may come later."""
-        self.heard.clear()
+    def receives(self, pub: sockets.Socket) -> bool:
+        """Publish a message, run one turn, and return whether anything arrived. Delivery may take several calls."""
+        self.received.clear()
         pub.send(b"beat")
         self.loop.turn(self)
-        return bool(self.heard)
+        return bool(self.received)
 
 
 @pytest.fixture
 def stack() -> Iterator[ExitStack]:
-    with ExitStack() as made:
-        yield made
+    with ExitStack() as exit_stack:
+        yield exit_stack
 
 
 @pytest.fixture
-def caller(tmp_path: Path, stack: ExitStack) -> Caller:
-    return Caller(tmp_path, stack)
+def subscriber(tmp_path: Path, stack: ExitStack) -> Subscriber:
+    return Subscriber(tmp_path, stack)
 
 
 @pytest.mark.parametrize(
-    "said",
+    "response",
     [b"HTTP/1.0 400 Bad Request\r\n\r\n" * 9, GREETING + b"NULL".ljust(52, b"\0"),
      GREETING + b"CURVE".ljust(52, b"\0") + b"\x04\x0a\x05ERROR\x03400"],
     ids=["http", "null", "refused for ever"],
 )  # fmt: skip
-def test_a_port_that_somebody_else_had_is_called_again(caller: Caller, said: bytes) -> None:
-    """As in a restart, when another program takes the port for a moment."""
+def test_subscriber_reconnects_after_another_program_answered_on_the_port(
+    subscriber: Subscriber, response: bytes
+) -> None:
+    """This happens when another program briefly takes the port during a restart."""
     with tcp.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-        caller.call(port)
-        for again in (1, 2):
+        subscriber.subscribe(port)
+        for reconnects in (1, 2):
             listener.settimeout(0.01)
-            stranger = None
-            while stranger is None:
-                caller.loop.turn(caller)
+            raw_peer = None
+            while raw_peer is None:
+                subscriber.loop.turn(subscriber)
                 try:
-                    stranger, _ = listener.accept()
+                    raw_peer, _ = listener.accept()
                 except TimeoutError:
                     continue
-            with stranger:
-                stranger.sendall(said)
-                caller.turn_until(partial(caller.was_made_to, again))
-    pub = caller.serve(port)
-    caller.turn_until(lambda: caller.hears(pub))
+            with raw_peer:
+                raw_peer.sendall(response)
+                subscriber.turn_until(partial(subscriber.has_reconnected, reconnects))
+    pub = subscriber.serve(port)
+    subscriber.turn_until(lambda: subscriber.receives(pub))
 
 
-def test_a_connection_on_which_a_byte_was_changed_is_made_again(caller: Caller, stack: ExitStack) -> None:
-    pub = caller.serve()
-    is_changed: list[bool] = []
+def test_subscriber_reconnects_after_a_corrupted_message(subscriber: Subscriber, stack: ExitStack) -> None:
+    pub = subscriber.serve()
+    corruptions: list[bool] = []
 
-    def change_a_byte(way: Direction, said: bytes) -> bytes:
-        if way is Direction.UP or not caller.heard or is_changed:
-            return said
-        is_changed.append(True)
-        return said[:-1] + bytes([said[-1] ^ 1])
+    def change_a_byte(direction: Direction, data: bytes) -> bytes:
+        if direction is Direction.UP or not subscriber.received or corruptions:
+            return data
+        corruptions.append(True)
+        return data[:-1] + bytes([data[-1] ^ 1])
 
     relay = TcpRelay(int(sockets.bound_endpoint(pub).rpartition(":")[2]), change_a_byte)
     stack.callback(relay.close)
-    caller.call(relay.port)
-    caller.turn_until(lambda: caller.hears(pub))
+    subscriber.subscribe(relay.port)
+    subscriber.turn_until(lambda: subscriber.receives(pub))
 
-    def is_made_again() -> bool:
-        pub.send(b"changed")  # until one is: what finds the queue full is dropped
-        return caller.was_made_to(1)
+    def has_recovered() -> bool:
+        pub.send(b"changed")  # repeat, because a full queue drops messages
+        return subscriber.has_reconnected(1)
 
-    caller.turn_until(is_made_again)
-    caller.turn_until(lambda: caller.hears(pub))
-    assert (len(is_changed), caller.again) == (1, 1)
+    subscriber.turn_until(has_recovered)
+    subscriber.turn_until(lambda: subscriber.receives(pub))
+    assert (len(corruptions), subscriber.reconnects) == (1, 1)
 
 
-def test_a_connection_that_only_breaks_is_left_to_libzmq(caller: Caller, stack: ExitStack) -> None:
-    pub = caller.serve()
+def test_ordinary_disconnection_is_left_to_libzmq(subscriber: Subscriber, stack: ExitStack) -> None:
+    pub = subscriber.serve()
     relay = TcpRelay(int(sockets.bound_endpoint(pub).rpartition(":")[2]))
     stack.callback(relay.close)
-    caller.call(relay.port)
+    subscriber.subscribe(relay.port)
     for _ in range(3):
-        caller.turn_until(lambda: caller.hears(pub))
+        subscriber.turn_until(lambda: subscriber.receives(pub))
         relay.cut()
         relay.restore()
-    caller.turn_until(lambda: caller.hears(pub))
-    assert caller.again == 0
+    subscriber.turn_until(lambda: subscriber.receives(pub))
+    assert subscriber.reconnects == 0

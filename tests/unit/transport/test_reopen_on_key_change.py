@@ -1,5 +1,8 @@
-"""A process whose key was replaced gives its ports back and takes them again, also when somebody else has one for a
-while; and if that lasts it ends, and gives everything back, so that it is started anew."""
+"""After its key is replaced, a process closes its ports and binds them again.
+
+It waits if another program briefly takes a port. If the port stays taken, it releases everything and exits, so that it
+can be restarted.
+"""
 
 from __future__ import annotations
 
@@ -37,62 +40,60 @@ from nodes.transport.sockets import Context, Socket
 from ops.lab.scratch_directory import free_base_port
 
 
-class Thief:
-    """Takes the port that a process has just given back, before it takes it again, and keeps it for some attempts."""
+class PortBlocker:
+    """Takes a port between a process's closing and rebinding it, and holds it for `attempts` bind attempts."""
 
-    def __init__(self, patch: pytest.MonkeyPatch, opens: str, endpoint: str, attempts: int) -> None:
-        self._real: Callable[..., Socket] = getattr(sockets, opens)
+    def __init__(self, patch: pytest.MonkeyPatch, factory_name: str, endpoint: str, attempts: int) -> None:
+        self._real_factory: Callable[..., Socket] = getattr(sockets, factory_name)
         self._port = int(endpoint.rpartition(":")[2])
-        self._left = attempts
-        self._own: tcp.socket | None = None
-        patch.setattr(sockets, opens, self._open)
+        self._attempts_left = attempts
+        self._socket: tcp.socket | None = None
+        patch.setattr(sockets, factory_name, self._open)
         patch.setattr(sockets, "REBIND_WITHIN_S", 0.1)
 
     def _open(self, *arguments: object) -> Socket:
-        if self._own is None:
-            self._own = tcp.socket()
-            self._own.setsockopt(tcp.SOL_SOCKET, tcp.SO_REUSEADDR, 1)
+        if self._socket is None:
+            self._socket = tcp.socket()
+            self._socket.setsockopt(tcp.SOL_SOCKET, tcp.SO_REUSEADDR, 1)
             while True:
                 with suppress(OSError):
-                    self._own.bind(("127.0.0.1", self._port))
+                    self._socket.bind(("127.0.0.1", self._port))
                     break
                 sleep(0.001)  # libzmq still has it
-            self._own.listen()
-        if self._left == 0:
-            self._own.close()
-        self._left -= 1
-        return self._real(*arguments)
+            self._socket.listen()
+        if self._attempts_left == 0:
+            self._socket.close()
+        self._attempts_left -= 1
+        return self._real_factory(*arguments)
 
     @property
-    def has_come(self) -> bool:
-        """Whether it has, or had, the port."""
-        return self._own is not None
+    def has_taken_port(self) -> bool:
+        return self._socket is not None
 
     def close(self) -> None:
-        """Whatever came of it."""
-        if self._own is not None:
-            self._own.close()
+        if self._socket is not None:
+            self._socket.close()
 
 
 Shell = Server | WitnessProcess | FacultyShell
 
 
-class Running(NamedTuple):
-    """A process's shell in this process, and what it is opened with at its foremost door."""
+class RunningProcess(NamedTuple):
+    """A process's I/O shell, run in this process, with the socket factory and endpoint of its main listener."""
 
-    own: Principal
+    principal: Principal
     config: ClusterConfig
     loop: Loop
     shell: Shell
-    opens: str
+    factory_name: str
     endpoint: str
 
 
 def _server(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:
-    own, keys = config.server("a"), SigningKeys(config.keys, "a")
-    rooms = application(config, own)
-    snapshots = SnapshotManager(config, own, rooms, keys)
-    return Server(config, own, snapshots.open_log(), rooms, snapshots, keys, loop, context, authenticator)
+    server_config, keys = config.server("a"), SigningKeys(config.keys, "a")
+    rooms = application(config, server_config)
+    snapshots = SnapshotManager(config, server_config, rooms, keys)
+    return Server(config, server_config, snapshots.open_log(), rooms, snapshots, keys, loop, context, authenticator)
 
 
 def _witness(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:
@@ -107,28 +108,32 @@ def _lbb_faculty(config: ClusterConfig, loop: Loop, context: Context, authentica
     return FacultyShell(config, config.faculty(2), "lbb", loop, context, authenticator, ReqUplink)
 
 
-class Kind(NamedTuple):
+class ProcessKind(NamedTuple):
     make: Callable[[ClusterConfig, Loop, Context, Authenticator], Shell]
-    own: Principal
-    opens: str
+    principal: Principal
+    factory_name: str
     endpoint: Callable[[ClusterConfig], str]
 
 
 KINDS = {
-    "server": Kind(_server, principals.server("a"), "request_router", lambda config: config.server("a").requests),
-    "server's links": Kind(_server, principals.server("a"), "repair_router", lambda config: config.server("a").repair),
-    "witness": Kind(_witness, principals.WITNESS, "witness_router", lambda config: config.witness.endpoint),
-    "async faculty": Kind(
+    "server": ProcessKind(
+        _server, principals.server("a"), "request_router", lambda config: config.server("a").requests
+    ),
+    "server's links": ProcessKind(
+        _server, principals.server("a"), "repair_router", lambda config: config.server("a").repair
+    ),
+    "witness": ProcessKind(_witness, principals.WITNESS, "witness_router", lambda config: config.witness.endpoint),
+    "async faculty": ProcessKind(
         _async_faculty, principals.faculty(1), "request_router", lambda config: config.faculty(1).endpoint
     ),
-    "lbb faculty": Kind(
+    "lbb faculty": ProcessKind(
         _lbb_faculty, principals.faculty(2), "request_router", lambda config: config.faculty(2).endpoint
     ),
 }
 
 
 @pytest.fixture(params=KINDS)
-def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Running]:
+def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[RunningProcess]:
     config = one_host(tmp_path, cluster_id="c", faculties=2, base_port=free_base_port())
     kind = KINDS[request.param]
     initialise(config)
@@ -136,9 +141,9 @@ def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Running]
     for faculty in config.faculties:
         Path(faculty.data).mkdir(exist_ok=True)
     loop, context = Loop(), sockets.context()
-    authenticator = Authenticator(security_of(config, kind.own), loop, context, ROLES)
+    authenticator = Authenticator(security_of(config, kind.principal), loop, context, ROLES)
     shell = kind.make(config, loop, context, authenticator)
-    yield Running(kind.own, config, loop, shell, kind.opens, kind.endpoint(config))
+    yield RunningProcess(kind.principal, config, loop, shell, kind.factory_name, kind.endpoint(config))
     shell.close()
     authenticator.close()
     context.term()
@@ -146,58 +151,60 @@ def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Running]
 
 
 @pytest.fixture
-def thieves(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Thief]]:
-    made: list[Thief] = []
+def block_port(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., PortBlocker]]:
+    blockers: list[PortBlocker] = []
 
-    def come(running: Running, attempts: int) -> Thief:
-        made.append(Thief(monkeypatch, running.opens, running.endpoint, attempts))
-        return made[-1]
+    def block(running: RunningProcess, attempts: int) -> PortBlocker:
+        blockers.append(PortBlocker(monkeypatch, running.factory_name, running.endpoint, attempts))
+        return blockers[-1]
 
-    yield come
-    for thief in made:
-        thief.close()
+    yield block
+    for blocker in blockers:
+        blocker.close()
 
 
-def turn_until(running: Running, fact: Callable[[], object]) -> None:
+def turn_until(running: RunningProcess, condition: Callable[[], object]) -> None:
     for _ in range(100):
-        if fact():
+        if condition():
             return
         running.loop.turn(running.shell)
-    raise AssertionError("it never happened")
+    raise AssertionError("the condition was not met within 100 turns")
 
 
-def test_a_port_that_somebody_else_has_for_a_while_is_waited_for(
-    running: Running, thieves: Callable[..., Thief]
+def test_reopening_waits_for_a_temporarily_occupied_port(
+    running: RunningProcess, block_port: Callable[..., PortBlocker]
 ) -> None:
     running.loop.turn(running.shell)
-    thieves(running, attempts=2)
-    rotate_keys(running.config.keys, running.own, keep_old=False)
-    with capture_logs() as said:
-        turn_until(running, lambda: "sockets reopened" in [one["event"] for one in said])
-    (waits,) = [one for one in said if one["event"] == "waiting for a port"]
-    assert waits["why"].startswith(f"cannot listen on {running.endpoint}: Address already in use")
+    block_port(running, attempts=2)
+    rotate_keys(running.config.keys, running.principal, keep_old=False)
+    with capture_logs() as lines:
+        turn_until(running, lambda: "sockets reopened" in [line["event"] for line in lines])
+    (waiting_line,) = [line for line in lines if line["event"] == "waiting for a port"]
+    assert waiting_line["why"].startswith(f"cannot listen on {running.endpoint}: Address already in use")
     with tcp.create_connection(("127.0.0.1", int(running.endpoint.rpartition(":")[2])), 5):
         running.loop.turn(running.shell)
 
 
-def test_a_port_that_stays_taken_ends_the_process_in_one_sentence_and_gives_everything_back(
-    running: Running, thieves: Callable[..., Thief], monkeypatch: pytest.MonkeyPatch
+def test_reopening_fails_with_a_clear_error_if_the_port_stays_occupied(
+    running: RunningProcess, block_port: Callable[..., PortBlocker], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What the fixture does in the end is what a process does: it would hang, or raise something else."""
+    """The fixture's teardown mirrors a process's shutdown, and would hang or fail if a socket were left open."""
     running.loop.turn(running.shell)
     monkeypatch.setattr(reopen_on_key_change, "REOPEN_WITHIN_S", 0.0)
-    thieves(running, attempts=-1)
-    rotate_keys(running.config.keys, running.own, keep_old=False)
-    with pytest.raises(BindFailed) as ended:
+    block_port(running, attempts=-1)
+    rotate_keys(running.config.keys, running.principal, keep_old=False)
+    with pytest.raises(BindFailed) as raised:
         turn_until(running, lambda: False)
-    said = str(ended.value)
-    assert said.startswith(f"cannot listen on {running.endpoint}: Address already in use")
-    assert said.endswith("; the port was released for a key change and was still in use 0 s later")
+    message = str(raised.value)
+    assert message.startswith(f"cannot listen on {running.endpoint}: Address already in use")
+    assert message.endswith("; the port was released for a key change and was still in use 0 s later")
 
 
-def test_who_is_told_to_stop_waits_for_no_port(running: Running, thieves: Callable[..., Thief]) -> None:
+def test_stopping_process_does_not_wait_for_an_occupied_port(
+    running: RunningProcess, block_port: Callable[..., PortBlocker]
+) -> None:
     running.loop.turn(running.shell)
-    thief = thieves(running, attempts=-1)
-    rotate_keys(running.config.keys, running.own, keep_old=False)
+    blocker = block_port(running, attempts=-1)
+    rotate_keys(running.config.keys, running.principal, keep_old=False)
     running.loop.stop()
-    turn_until(running, lambda: thief.has_come)
+    turn_until(running, lambda: blocker.has_taken_port)

@@ -1,4 +1,4 @@
-"""What the options of the sockets promise."""
+"""The guarantees that the socket options provide."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import Context, Socket, SocketSecurity
 
-ANYWHERE = "tcp://127.0.0.1:*"
+ANY_PORT = "tcp://127.0.0.1:*"
 Maker = Callable[[Context, str], Socket]
 
 
 def binder(make: Callable[[Context, str, SocketSecurity], Socket]) -> Maker:
-    """Without security."""
+    """Wrap a binding socket factory to use no security."""
     return update_wrapper(lambda context, endpoint: make(context, endpoint, OPEN), make)
 
 
 def connector(make: Callable[[Context, str, Principal, SocketSecurity], Socket]) -> Maker:
-    """Without security, and therefore to anybody."""
-    return update_wrapper(lambda context, endpoint: make(context, endpoint, ANYBODY, OPEN), make)
+    """Wrap a connecting socket factory to use no security, so that the peer's identity is irrelevant."""
+    return update_wrapper(lambda context, endpoint: make(context, endpoint, ANY_SERVER, OPEN), make)
 
 
-ANYBODY = principals.server("a")
+ANY_SERVER = principals.server("a")
 REQUEST_ROUTER, REPAIR_ROUTER, HEARTBEAT_PUB = map(
     binder, (sockets.request_router, sockets.repair_router, sockets.heartbeat_pub)
 )
@@ -52,40 +52,40 @@ CONNECTORS = [
 ]
 
 
-class Bench:
-    """Makes sockets and gives them all back."""
+class SocketPool:
+    """Creates sockets and closes them all at the end."""
 
     def __init__(self) -> None:
         self._context = sockets.context()
-        self._made: list[Socket] = []
+        self._sockets: list[Socket] = []
 
-    def make(self, maker: Maker, endpoint: str = ANYWHERE) -> Socket:
-        self._made.append(maker(self._context, endpoint))
-        return self._made[-1]
+    def make(self, maker: Maker, endpoint: str = ANY_PORT) -> Socket:
+        self._sockets.append(maker(self._context, endpoint))
+        return self._sockets[-1]
 
     def close(self) -> None:
-        for socket in self._made:
+        for socket in self._sockets:
             socket.close()
         self._context.term()
 
 
 @pytest.fixture
-def bench() -> Iterator[Bench]:
-    bench = Bench()
-    yield bench
-    bench.close()
+def pool() -> Iterator[SocketPool]:
+    pool = SocketPool()
+    yield pool
+    pool.close()
 
 
 @pytest.mark.parametrize("bind", BINDERS, ids=lambda bind: str(bind.__name__))
-def test_a_port_in_use_is_one_sentence_that_names_it(bench: Bench, bind: Maker) -> None:
-    endpoint = sockets.bound_endpoint(bench.make(bind))
+def test_binding_a_port_in_use_raises_an_error_that_names_it(pool: SocketPool, bind: Maker) -> None:
+    endpoint = sockets.bound_endpoint(pool.make(bind))
     with pytest.raises(BindFailed, match=f"{endpoint}: Address already in use"):
-        bench.make(bind, endpoint)
+        pool.make(bind, endpoint)
 
 
 @pytest.mark.parametrize("maker", [*BINDERS, *CONNECTORS], ids=lambda maker: str(maker.__name__))
-def test_every_socket_is_bounded_and_never_blocks(bench: Bench, maker: Maker) -> None:
-    socket = bench.make(maker, ANYWHERE if maker in BINDERS else "tcp://127.0.0.1:9")
+def test_every_socket_is_bounded_and_never_blocks(pool: SocketPool, maker: Maker) -> None:
+    socket = pool.make(maker, ANY_PORT if maker in BINDERS else "tcp://127.0.0.1:9")
     assert socket.get(zmq.SNDTIMEO) == socket.get(zmq.RCVTIMEO) == 0
     assert 0 <= socket.get(zmq.LINGER) <= sockets.LAST_ANSWERS_MS
     for option in (zmq.SNDHWM, zmq.RCVHWM):
@@ -99,53 +99,53 @@ def test_every_socket_is_bounded_and_never_blocks(bench: Bench, maker: Maker) ->
 
 
 @pytest.mark.parametrize("bind", [REQUEST_ROUTER, REPAIR_ROUTER])
-def test_a_router_refuses_to_send_to_a_peer_it_does_not_know(bench: Bench, bind: Maker) -> None:
-    router = bench.make(bind)
+def test_a_router_refuses_to_send_to_a_peer_it_does_not_know(pool: SocketPool, bind: Maker) -> None:
+    router = pool.make(bind)
     with pytest.raises(zmq.ZMQError, match="Host unreachable"):
         router.send_multipart([b"nobody", b"", b"x"])
 
 
-def test_a_dealer_queues_nothing_for_a_server_that_is_away(bench: Bench) -> None:
-    router = bench.make(REQUEST_ROUTER)
+def test_dealer_queues_nothing_while_its_server_is_down(pool: SocketPool) -> None:
+    router = pool.make(REQUEST_ROUTER)
     endpoint = sockets.bound_endpoint(router)
     router.close()
-    dealer = bench.make(REQUEST_DEALER, endpoint)
+    dealer = pool.make(REQUEST_DEALER, endpoint)
     with pytest.raises(zmq.Again):
         dealer.send(b"x")
 
 
 @pytest.mark.parametrize("make", CONNECTORS, ids=lambda make: str(make.__name__))
-def test_a_call_that_nobody_answers_is_made_again(make: Maker) -> None:
-    """As over a link that is cut: the listener's queue is full, and the kernel drops whatever else comes."""
+def test_unanswered_connection_attempt_is_retried(make: Maker) -> None:
+    """A full accept queue makes the kernel drop connection attempts, as a cut link would."""
     with tcp.create_server(("127.0.0.1", 0), backlog=0) as listener, tcp.create_connection(listener.getsockname()):
         context = sockets.context()
-        caller = make(context, f"tcp://127.0.0.1:{listener.getsockname()[1]}")
-        events = sockets.monitor(context, caller, zmq.EVENT_CONNECT_RETRIED)
-        is_made_again = events.poll(60_000)
-        caller.disable_monitor()
-        for one in (events, caller):
-            one.close()
+        client = make(context, f"tcp://127.0.0.1:{listener.getsockname()[1]}")
+        events = sockets.monitor(context, client, zmq.EVENT_CONNECT_RETRIED)
+        was_retried = events.poll(60_000)
+        client.disable_monitor()
+        for socket in (events, client):
+            socket.close()
         context.term()
-    assert is_made_again
+    assert was_retried
 
 
-def test_a_heartbeat_subscriber_hears_its_topic_only(bench: Bench) -> None:
+def test_heartbeat_subscriber_receives_only_its_topic(pool: SocketPool) -> None:
     def listen(context: Context, endpoint: str) -> Socket:
-        return sockets.heartbeat_sub(context, endpoint, b"NODE ", ANYBODY, OPEN)
+        return sockets.heartbeat_sub(context, endpoint, b"NODE ", ANY_SERVER, OPEN)
 
-    pub = bench.make(HEARTBEAT_PUB)
-    sub = bench.make(listen, sockets.bound_endpoint(pub))
-    while not sub.poll(10):  # a subscriber joins when it joins: say it until it hears
+    pub = pool.make(HEARTBEAT_PUB)
+    sub = pool.make(listen, sockets.bound_endpoint(pub))
+    while not sub.poll(10):  # publish until the subscription has taken effect
         pub.send(b"HB_ALIVE:PRIMARY {}")
         pub.send(b"NODE {}")
     assert sub.recv() == b"NODE {}"
 
 
-def test_the_workers_meet_their_broker_over_ipc(bench: Bench) -> None:
-    with tempfile.TemporaryDirectory() as directory:  # pytest's own are too deep for a unix socket's name
+def test_worker_reaches_its_broker_over_ipc(pool: SocketPool) -> None:
+    with tempfile.TemporaryDirectory() as directory:  # tmp_path is too long for a Unix socket
         endpoint = f"ipc://{Path(directory) / 'w'}"
-        router = bench.make(sockets.worker_router, endpoint)
-        worker = bench.make(sockets.worker_dealer, endpoint)
+        router = pool.make(sockets.worker_router, endpoint)
+        worker = pool.make(sockets.worker_dealer, endpoint)
         worker.send_multipart([b"", b"ready"])
         assert router.poll(60_000)
         assert router.recv_multipart()[1:] == [b"", b"ready"]

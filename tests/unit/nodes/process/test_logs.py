@@ -1,4 +1,4 @@
-"""What a process writes while it runs."""
+"""Structured logging."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from nodes.process import logs
 
 
 @pytest.fixture(autouse=True)
-def restored() -> Iterator[None]:
+def reset_logging() -> Iterator[None]:
     yield
     structlog.reset_defaults()
     structlog.contextvars.clear_contextvars()
 
 
-def test_a_log_file_gets_one_json_object_a_line_with_what_was_bound(tmp_path: Path) -> None:
+def test_log_file_has_one_json_object_per_line_with_the_bound_fields(tmp_path: Path) -> None:
     path = tmp_path / "server_all.txt"
     with logs.configure(log_file=path, node="a", process="server"):
         logs.logger().info("ready", epoch=3, seq=17)
@@ -32,7 +32,7 @@ def test_a_log_file_gets_one_json_object_a_line_with_what_was_bound(tmp_path: Pa
     assert second["level"] == "warning"
 
 
-def test_a_level_silences_what_is_below_it(tmp_path: Path) -> None:
+def test_messages_below_the_level_are_dropped(tmp_path: Path) -> None:
     path = tmp_path / "log"
     with logs.configure(level="warning", log_file=path):
         logs.logger().info("not this")
@@ -48,7 +48,7 @@ def test_logs_go_to_stderr_and_never_to_stdout(capfd: pytest.CaptureFixture[str]
     assert json.loads(err)["event"] == "ready"
 
 
-def test_an_exception_is_in_the_line(tmp_path: Path) -> None:
+def test_exception_traceback_is_part_of_the_json_line(tmp_path: Path) -> None:
     path = tmp_path / "log"
     with logs.configure(log_file=path):
         try:
@@ -59,6 +59,6 @@ def test_an_exception_is_in_the_line(tmp_path: Path) -> None:
     assert "ValueError: why" in json.loads(line)["exception"]
 
 
-def test_a_line_that_the_disk_does_not_take_stops_nobody() -> None:
+def test_logging_to_a_full_disk_does_not_raise() -> None:
     with logs.configure(log_file=Path("/dev/full")):
         logs.logger().warning("the disk is full")

@@ -1,4 +1,4 @@
-"""The poll loop and what a process owes its host."""
+"""The event loop, and its handling of signals and parent processes."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from tests.waiting import WITHIN_S
 ROOT = Path(__file__).parents[4]
 
 
-class Turns:
-    """A participant that does what it is told at the end of each turn."""
+class CallbackParticipant:
+    """A participant that calls `on_turn` at the end of each turn."""
 
     def __init__(self, on_turn: Callable[[ClockReading], None], deadline_us: int | None = None) -> None:
         self._on_turn = on_turn
@@ -46,16 +46,16 @@ def test_the_clocks_move_forward_in_microseconds() -> None:
 
 
 def test_a_ready_source_is_delivered_before_the_turn_ends() -> None:
-    loop, seen = Loop(), []
+    loop, calls = Loop(), []
     read, write = os.pipe()
-    loop.register(read, lambda now: seen.append(os.read(read, 10)))
+    loop.register(read, lambda now: calls.append(os.read(read, 10)))
     os.write(write, b"hello")
-    loop.turn(Turns(lambda now: seen.append(b"turn")))
-    assert seen == [b"hello", b"turn"]
+    loop.turn(CallbackParticipant(lambda now: calls.append(b"turn")))
+    assert calls == [b"hello", b"turn"]
     loop.unregister(read)
     os.write(write, b"unheard")
-    loop.turn(Turns(lambda now: seen.append(b"turn"), deadline_us=0))
-    assert seen == [b"hello", b"turn", b"turn"]
+    loop.turn(CallbackParticipant(lambda now: calls.append(b"turn"), deadline_us=0))
+    assert calls == [b"hello", b"turn", b"turn"]
     os.close(read)
     os.close(write)
     loop.close()
@@ -66,23 +66,23 @@ def test_a_deadline_ends_the_wait_and_is_reached() -> None:
     turns: list[ClockReading] = []
     due_us = read_clock().boot_us + 3_000
     while not turns or turns[-1].boot_us < due_us:
-        loop.turn(Turns(turns.append, due_us))
+        loop.turn(CallbackParticipant(turns.append, due_us))
     loop.close()
 
 
-def test_drain_takes_no_more_than_its_bound() -> None:
+def test_drain_returns_at_most_its_limit() -> None:
     context = sockets.context()
     router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
     dealer = sockets.request_dealer(context, sockets.bound_endpoint(router), principals.server("a"), OPEN)
-    assert dealer.poll(60_000, 2), "it connects"
+    assert dealer.poll(60_000, 2), "the dealer must connect"
     for number in range(10):
         dealer.send_multipart([b"", b"%d" % number])
     received: list[bytes] = []
     while len(received) < 10:
         assert router.poll(60_000)
-        drained = drain(router, 4)
-        assert 0 < len(drained) <= 4
-        received += [frames[-1] for frames in drained]
+        messages = drain(router, 4)
+        assert 0 < len(messages) <= 4
+        received += [frames[-1] for frames in messages]
     assert received == [b"%d" % number for number in range(10)]
     assert drain(router) == []
     router.close()
@@ -94,7 +94,7 @@ def test_stop_from_another_thread_ends_the_wait() -> None:
     loop = Loop()
     stopper = threading.Thread(target=loop.stop)
     stopper.start()
-    loop.run(Turns(lambda now: None))
+    loop.run(CallbackParticipant(lambda now: None))
     stopper.join()  # it may still be waking the loop that has ended
     loop.close()
 
@@ -107,30 +107,30 @@ def test_stop_from_another_thread_ends_the_wait() -> None:
         (OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "programs.json"), False),
         (OSError(errno.EBADF, os.strerror(errno.EBADF)), True),
     ],
-    ids=["a fault of ours", "on purpose", "a disk that is full", "another one of the system"],
+    ids=["bug", "expected error", "full disk", "other OS error"],
 )
-def test_what_a_callback_raises_ends_the_run(error: Exception, is_unexpected: bool) -> None:
-    """What says by itself why it ends the process is not logged as unexpected besides."""
+def test_exception_in_a_callback_stops_the_loop(error: Exception, is_unexpected: bool) -> None:
+    """Errors that explain themselves are not also logged as unexpected."""
 
     def fail(now: ClockReading) -> None:
         raise error
 
     loop = Loop()
     with capture_logs() as lines, pytest.raises(type(error)) as raised:
-        loop.run(Turns(fail, deadline_us=0))
+        loop.run(CallbackParticipant(fail, deadline_us=0))
     loop.close()
     assert raised.value is error
     assert ("exiting after an unexpected error" in [line["event"] for line in lines]) is is_unexpected
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_a_signal_stops_the_loop_cleanly_and_the_handlers_come_back(number: signal.Signals) -> None:
-    before = signal.getsignal(number)
+def test_signal_stops_the_loop_and_close_restores_the_handler(number: signal.Signals) -> None:
+    old_handler = signal.getsignal(number)
     loop = Loop()
     loop.stop_on_signals()
-    loop.run(Turns(lambda now: os.kill(os.getpid(), number), deadline_us=0))
+    loop.run(CallbackParticipant(lambda now: os.kill(os.getpid(), number), deadline_us=0))
     loop.close()
-    assert signal.getsignal(number) is before
+    assert signal.getsignal(number) is old_handler
 
 
 PARENT = """
@@ -146,7 +146,7 @@ os.kill(os.getpid(), 9)
 """
 
 
-def test_a_child_dies_with_its_parent_however_that_ends() -> None:
+def test_child_dies_when_its_parent_is_killed() -> None:
     held_read, held_write = os.pipe()  # the child waits on this pipe for ever, unless the kernel ends it
     parent = subprocess.Popen(
         [sys.executable, "-c", PARENT, str(held_read)], cwd=ROOT, stdout=subprocess.PIPE, pass_fds=[held_read]
@@ -167,16 +167,16 @@ def _fill(descriptor: int) -> None:
         os.write(descriptor, b"x" * 65_536)
 
 
-def test_every_source_of_a_turn_gets_a_reading_of_its_own() -> None:
+def test_each_callback_in_a_turn_gets_a_fresh_clock_reading() -> None:
     readings = iter(range(100))
-    loop, seen = Loop(clock=lambda: ClockReading(next(readings), 0)), []
+    loop, calls = Loop(clock=lambda: ClockReading(next(readings), 0)), []
     pipes = [os.pipe() for _ in range(3)]
     for read, write in pipes:
-        loop.register(read, lambda now: seen.append(now.boot_us))
+        loop.register(read, lambda now: calls.append(now.boot_us))
         os.write(write, b"x")
-    loop.turn(Turns(lambda now: seen.append(now.boot_us)))
-    assert len(seen) == 4
-    assert sorted(set(seen)) == seen, "nobody may act on what the clock said before the last one was served"
+    loop.turn(CallbackParticipant(lambda now: calls.append(now.boot_us)))
+    assert len(calls) == 4
+    assert sorted(set(calls)) == calls, "each callback needs a fresh clock reading"
     for read, write in pipes:
         os.close(read)
         os.close(write)

@@ -1,4 +1,4 @@
-"""The search for garbage in a process that is set up: among what is new, and never again through what it remembers."""
+"""After startup, the garbage collector scans only new objects and never rescans long-lived ones."""
 
 from __future__ import annotations
 
@@ -12,25 +12,27 @@ import gc
 from weakref import ref
 from nodes.process.loop import YOUNG_OBJECTS_MAX, freeze_gc
 
-class Knot:
+class Cycle:
     def __init__(self):
         self.itself = self
 
 freeze_gc()
 before = gc.get_freeze_count()
-knots = []
-remembered = []
+cycles = []
+retained = []
 for number in range(4 * YOUNG_OBJECTS_MAX):
-    knots.append(ref(Knot()))
-    remembered.append([number])
+    cycles.append(ref(Cycle()))
+    retained.append([number])
 print(gc.get_freeze_count() - before, sum(len(gc.get_objects(generation)) for generation in range(3)),
-      sum(knot() is not None for knot in knots), YOUNG_OBJECTS_MAX)
+      sum(cycle() is not None for cycle in cycles), YOUNG_OBJECTS_MAX)
 """
 
 
-def test_what_a_process_remembers_is_looked_at_once_and_new_garbage_goes() -> None:
-    done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=True, timeout=WITHIN_S)
-    frozen, looked_at, knots_left, young_max = map(int, done.stdout.split())
-    assert frozen > 3 * young_max
-    assert looked_at <= young_max + 100
-    assert knots_left <= young_max
+def test_surviving_objects_are_frozen_and_new_cycles_are_collected() -> None:
+    process = subprocess.run(
+        [sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=True, timeout=WITHIN_S
+    )
+    frozen_count, tracked_count, cycles_left, young_max = map(int, process.stdout.split())
+    assert frozen_count > 3 * young_max
+    assert tracked_count <= young_max + 100
+    assert cycles_left <= young_max

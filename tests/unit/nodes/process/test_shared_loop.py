@@ -16,7 +16,7 @@ from tests.waiting import WITHIN_S
 
 
 class Member:
-    """Reads a pipe, and notes its turns."""
+    """A participant that reads a pipe and records its turns."""
 
     def __init__(self, loop: Loop, name: str) -> None:
         self.part = SharedLoopView(loop, name)
@@ -38,9 +38,9 @@ class Member:
 def members() -> Iterator[tuple[Loop, list[Member], SharedLoopParticipant]]:
     loop = Loop()
     members = [Member(loop, name) for name in ("first", "second")]
-    together = SharedLoopParticipant([(member.part, member) for member in members])
-    loop.turn(together)  # everybody has a first one
-    yield loop, members, together
+    shared_participant = SharedLoopParticipant([(member.part, member) for member in members])
+    loop.turn(shared_participant)  # every member gets an initial turn
+    yield loop, members, shared_participant
     for member in members:
         member.part.unregister(member.read)
         os.close(member.read)
@@ -48,46 +48,48 @@ def members() -> Iterator[tuple[Loop, list[Member], SharedLoopParticipant]]:
     loop.close()
 
 
-def test_who_has_something_has_a_turn_and_says_so_in_its_own_name(
+def test_only_the_member_with_input_gets_a_turn_and_logs_under_its_name(
     members: tuple[Loop, list[Member], SharedLoopParticipant],
 ) -> None:
-    loop, (first, second), together = members
+    loop, (first, second), shared_participant = members
     os.write(second.write, b"x")
-    loop.turn(together)
+    loop.turn(shared_participant)
     assert (first.names, second.names) == (["first"], ["second", "second"])
 
 
-def test_a_wish_to_be_called_is_kept_beside_others(members: tuple[Loop, list[Member], SharedLoopParticipant]) -> None:
-    loop, (first, second), together = members
+def test_deadline_of_one_member_is_met_while_another_is_busy(
+    members: tuple[Loop, list[Member], SharedLoopParticipant],
+) -> None:
+    loop, (first, second), shared_participant = members
     first.due_us = due_us = read_clock().boot_us + 20_000
-    os.write(first.write, b"x")  # it tells its wish at the end of a turn
-    loop.turn(together)
+    os.write(first.write, b"x")  # the deadline is read at the end of a turn
+    loop.turn(shared_participant)
     while len(first.turns) == 2:
         os.write(second.write, b"x")
-        loop.turn(together)
+        loop.turn(shared_participant)
     assert first.turns[-1].boot_us >= due_us
 
 
 def test_a_message_is_read_although_its_signal_was_consumed_by_another_call(members):
-    loop, (first, _), together = members
+    loop, (first, _), shared_participant = members
     received = []
-    with zmq.Context() as context, context.socket(zmq.DEALER) as own, context.socket(zmq.DEALER) as peer:
-        own.bind("inproc://shared")
+    with zmq.Context() as context, context.socket(zmq.DEALER) as member_socket, context.socket(zmq.DEALER) as peer:
+        member_socket.bind("inproc://shared")
         peer.connect("inproc://shared")
-        first.part.register(own, lambda now: received.extend(drain(own)))
+        first.part.register(member_socket, lambda now: received.extend(drain(member_socket)))
         first.due_us = 0
         first.part.was_called = True
-        loop.turn(together)
-        loop.turn(together)
+        loop.turn(shared_participant)
+        loop.turn(shared_participant)
 
         def on_turn(now):
             peer.send(b"request")
-            assert own.poll(WITHIN_S * 1_000)  # like sending, this resets the socket's descriptor
+            assert member_socket.poll(WITHIN_S * 1_000)  # like sending, this resets the socket's descriptor
             first.due_us = None
 
         first.on_turn = on_turn
-        loop.turn(together)
+        loop.turn(shared_participant)
         del first.on_turn
-        loop.turn(together)
-        first.part.unregister(own)
+        loop.turn(shared_participant)
+        first.part.unregister(member_socket)
     assert received == [[b"request"]]

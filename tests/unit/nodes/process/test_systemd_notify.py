@@ -1,4 +1,4 @@
-"""Services tell systemd how they are."""
+"""Status and watchdog notifications to systemd."""
 
 from __future__ import annotations
 
@@ -16,20 +16,18 @@ from nodes.process.systemd_notify import Watchdog, notify
 @pytest.fixture
 def systemd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
     monkeypatch.setattr(systemd_notify, "SOCKET", str(tmp_path / "notify"))
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as bound:
-        bound.bind(str(tmp_path / "notify"))
-        bound.settimeout(5)
-        yield bound
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify_socket:
+        notify_socket.bind(str(tmp_path / "notify"))
+        notify_socket.settimeout(5)
+        yield notify_socket
 
 
-def test_what_is_told_arrives(systemd: socket.socket) -> None:
+def test_notify_sends_its_fields_to_the_systemd_socket(systemd: socket.socket) -> None:
     notify(READY=1, STATUS="waits")
     assert systemd.recv(100) == b"READY=1\nSTATUS=waits"
 
 
-def test_a_process_that_turns_says_so_twice_in_each_interval(
-    systemd: socket.socket, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_watchdog_is_notified_twice_per_interval(systemd: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(systemd_notify, "WATCHDOG_US", 30_000_000)
     watchdog = Watchdog()
     for second in range(1, 32):
@@ -40,5 +38,5 @@ def test_a_process_that_turns_says_so_twice_in_each_interval(
         systemd.recv(100)
 
 
-def test_without_systemd_nothing_happens() -> None:
+def test_notify_without_systemd_does_nothing() -> None:
     notify(READY=1)

@@ -1,4 +1,4 @@
-"""A server's checkpoints around a log in memory: what it signs, says, keeps and believes of what others kept."""
+"""How a server signs, sends, stores and verifies checkpoints, using an in-memory log."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from nodes.replication.signed_checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US
 from nodes.replication.signed_checkpoints.peer_store import FLOOD, IMPLAUSIBLE, UNSIGNED
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from tests.contract.chains import chain
-from tests.unit.nodes.signers import give_keys
+from tests.unit.nodes.signers import create_keys
 
 CLUSTER = "campus"
 
@@ -35,7 +35,7 @@ CLUSTER = "campus"
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
     config = one_host(tmp_path, cluster_id=CLUSTER, faculties=0)
-    give_keys(config.keys, "a", "b")
+    create_keys(config.keys, "a", "b")
     for data in (config.server("a").data, config.server("b").data, config.witness.data):
         data.mkdir()
     return config
@@ -56,115 +56,121 @@ class Node:
         self.checkpoints = CheckpointIssuer(self.config, self.config.server(self.name), self.log, keys)
 
     def commit(self, batches: Sequence[Batch]) -> list[SendMessage]:
-        """What it says once these are committed and all that is due for them is done."""
+        """Commit batches, advance until their checkpoints are due, and return the messages sent."""
         self.log.write(LogWrite(batches))
         self.checkpoints.on_committed(batches, self.now)
-        return self.later(2 * SAY_US)
+        return self.advance(2 * SAY_US)
 
-    def later(self, us: int) -> list[SendMessage]:
+    def advance(self, us: int) -> list[SendMessage]:
         self.now_us += us
         return self.checkpoints.on_turn(self.now, self.log.head().seq)
 
-    def hear(self, signed: SignedCheckpoint) -> list[SendMessage]:
+    def receive(self, signed: SignedCheckpoint) -> list[SendMessage]:
         return self.checkpoints.on_message(Checkpointed(CLUSTER, encode(signed)), self.now)
 
     @property
     def now(self) -> ClockReading:
         return ClockReading(self.now_us, 0)
 
-    def signs(self, batch: Batch, **other: str | int) -> SignedCheckpoint:
-        """What this server's key signs about a batch, whether or not its log has it."""
+    def sign_batch(self, batch: Batch, **overrides: str | int) -> SignedCheckpoint:
+        """Sign a checkpoint for a batch with this server's key, whether or not its log contains the batch."""
         seed = load_secret(self.config.keys, principals.server(self.name)).signing_seed
         assert seed is not None
-        return sign(seed, checkpoint_at(self.log.identity, head_of(batch))._replace(**other))  # type: ignore[arg-type]
+        return sign(seed, checkpoint_at(self.log.identity, head_of(batch))._replace(**overrides))  # type: ignore[arg-type]
 
 
 @pytest.fixture
 def node(config: ClusterConfig) -> Callable[..., Node]:
-    made: list[Node] = []
+    nodes: list[Node] = []
 
     def make(name: str, batches: Sequence[Batch] = ()) -> Node:
-        made.append(Node(config, name, batches))
-        return made[-1]
+        nodes.append(Node(config, name, batches))
+        return nodes[-1]
 
     return make
 
 
-Make = Callable[..., Node]
+NodeFactory = Callable[..., Node]
 
 
-def told(said: Sequence[SendMessage], to: str) -> list[SignedCheckpoint]:
-    return [decode(tell.message.signed) for tell in said if tell.node == to and isinstance(tell.message, Checkpointed)]
+def sent_to(messages: Sequence[SendMessage], recipient: str) -> list[SignedCheckpoint]:
+    return [
+        decode(effect.message.signed)
+        for effect in messages
+        if effect.node == recipient and isinstance(effect.message, Checkpointed)
+    ]
 
 
-def test_what_is_committed_is_signed_and_said_to_every_other_node(node: Make) -> None:
+def test_committed_batch_is_signed_and_sent_to_every_other_node(node: NodeFactory) -> None:
     batches = chain(2)
     a = node("a")
-    said = a.commit(batches)
-    assert told(said, "b") == told(said, WITNESS) == [a.signs(batches[-1])]
+    messages = a.commit(batches)
+    assert sent_to(messages, "b") == sent_to(messages, WITNESS) == [a.sign_batch(batches[-1])]
     assert a.checkpoints.signed_seq == batches[-1].last_seq
 
 
-def test_it_is_said_again_for_a_message_may_be_lost(node: Make) -> None:
+def test_checkpoint_is_resent_periodically(node: NodeFactory) -> None:
     a, (batch,) = node("a"), chain(1)
     a.commit([batch])
-    assert a.later(1) == []
-    assert a.later(SAY_US - 3) == []
-    assert told(a.later(SAY_US), "b") == [a.signs(batch)]
+    assert a.advance(1) == []
+    assert a.advance(SAY_US - 3) == []
+    assert sent_to(a.advance(SAY_US), "b") == [a.sign_batch(batch)]
 
 
-def test_it_is_stored_beside_the_log_and_taken_up_after_a_restart(node: Make, config: ClusterConfig) -> None:
-    first, second = chain(2)
+def test_checkpoint_is_stored_and_reloaded_after_a_restart(node: NodeFactory, config: ClusterConfig) -> None:
+    first_batch, second_batch = chain(2)
     a = node("a")
-    a.commit([first])
-    a.commit([second])
+    a.commit([first_batch])
+    a.commit([second_batch])
     a.checkpoints.close()
     heads, history = (
         read(head_path(config.server("a").data, "a"), HEADS_BYTES_MAX),
         read(history_path(config.server("a").data), HISTORY_BYTES_MAX),
     )
-    assert heads is not None and heads.signed == (a.signs(second),)
-    assert history is not None and history.signed == (a.signs(first),), "the epoch's first"
+    assert heads is not None and heads.signed == (a.sign_batch(second_batch),)
+    assert history is not None and history.signed == (a.sign_batch(first_batch),), "only the epoch's first checkpoint"
     a.start()
-    assert a.checkpoints.signed_seq == second.last_seq
-    assert told(a.later(SAY_US), "b") == [a.signs(second)], "not signed again"
+    assert a.checkpoints.signed_seq == second_batch.last_seq
+    assert sent_to(a.advance(SAY_US), "b") == [a.sign_batch(second_batch)], "not signed again"
 
 
-def test_a_clean_stop_signs_the_rest(node: Make) -> None:
-    first, second = chain(2)
+def test_clean_shutdown_signs_the_remaining_batches(node: NodeFactory) -> None:
+    first_batch, second_batch = chain(2)
     a = node("a")
-    a.commit([first])
-    a.log.write(LogWrite([second]))
-    a.checkpoints.on_committed([second], a.now)
-    assert told(a.checkpoints.last(a.now, second.last_seq), "b") == [a.signs(second)]
-    assert a.checkpoints.last(a.now, second.last_seq) == []
+    a.commit([first_batch])
+    a.log.write(LogWrite([second_batch]))
+    a.checkpoints.on_committed([second_batch], a.now)
+    assert sent_to(a.checkpoints.last(a.now, second_batch.last_seq), "b") == [a.sign_batch(second_batch)]
+    assert a.checkpoints.last(a.now, second_batch.last_seq) == []
 
 
-def test_what_a_killed_server_had_committed_and_not_signed_is_signed_at_the_next_start(node: Make) -> None:
-    first, second = chain(2)
+def test_batch_committed_but_unsigned_before_a_crash_is_signed_at_startup(node: NodeFactory) -> None:
+    first_batch, second_batch = chain(2)
     a = node("a")
-    a.commit([first])
-    a.log.write(LogWrite([second], commit_seq=second.last_seq))
+    a.commit([first_batch])
+    a.log.write(LogWrite([second_batch], commit_seq=second_batch.last_seq))
     a.start()
-    assert told(a.later(SAY_US), "b") == [a.signs(second)]
+    assert sent_to(a.advance(SAY_US), "b") == [a.sign_batch(second_batch)]
 
 
-def test_what_is_kept_of_another_is_given_back(node: Make, config: ClusterConfig) -> None:
-    first, second = chain(2)
+def test_peer_returns_the_newest_checkpoint_to_its_signer(node: NodeFactory, config: ClusterConfig) -> None:
+    first_batch, second_batch = chain(2)
     a, b = node("a"), node("b")
-    assert b.hear(a.signs(second)) == []
-    assert told(b.hear(a.signs(first)), "a") == [a.signs(second)], "at once to who has forgotten it"
-    assert told(b.later(SAY_US), "a") == [a.signs(second)], "and now and then"
-    assert told(b.later(SAY_US), WITNESS) == []
+    assert b.receive(a.sign_batch(second_batch)) == []
+    assert sent_to(b.receive(a.sign_batch(first_batch)), "a") == [a.sign_batch(second_batch)], (
+        "a stale sender gets the newest at once"
+    )
+    assert sent_to(b.advance(SAY_US), "a") == [a.sign_batch(second_batch)], "and periodically"
+    assert sent_to(b.advance(SAY_US), WITNESS) == []
     b.checkpoints.close()
     b.start()
-    assert told(b.later(SAY_US), "a") == [a.signs(second)], "through a restart"
+    assert sent_to(b.advance(SAY_US), "a") == [a.sign_batch(second_batch)], "and after a restart"
 
 
-def test_the_witness_tells_a_server_on_a_new_connection_how_far_it_was(node: Make, config: ClusterConfig) -> None:
+def test_witness_sends_a_server_its_checkpoint_once_per_connection(node: NodeFactory, config: ClusterConfig) -> None:
     (batch,) = chain(1)
     a, witness, now = node("a"), WitnessCheckpoints(config, lambda: 1), ClockReading(0, 0)
-    signed = Checkpointed(CLUSTER, encode(a.signs(batch)))
+    signed = Checkpointed(CLUSTER, encode(a.sign_batch(batch)))
     heartbeat = Heartbeat(CLUSTER, 1, Member("a", "a1"))
     assert witness.on_message(b"first", heartbeat, now) == []
     assert witness.on_message(b"first", signed, now) == []
@@ -177,121 +183,123 @@ def test_the_witness_tells_a_server_on_a_new_connection_how_far_it_was(node: Mak
     witness.close()
 
 
-def test_a_server_that_was_rolled_back_stops_with_the_sentence_and_signs_no_more(node: Make) -> None:
-    first, second = chain(2)
-    a = node("a", [first])
-    with pytest.raises(LogContradicted) as stopped:
-        a.hear(a.signs(second))
-    assert f"the log ends at seq {first.last_seq}, but server a had signed seq {second.last_seq}" in str(stopped.value)
-    assert "kept by another node" in str(stopped.value) and "aulario init" in str(stopped.value)
-    a.checkpoints.on_committed([first], a.now)
-    assert a.checkpoints.last(a.now, first.last_seq) == []
+def test_rolled_back_server_stops_with_an_error_and_signs_nothing_more(node: NodeFactory) -> None:
+    first_batch, second_batch = chain(2)
+    a = node("a", [first_batch])
+    with pytest.raises(LogContradicted) as raised:
+        a.receive(a.sign_batch(second_batch))
+    assert f"the log ends at seq {first_batch.last_seq}, but server a had signed seq {second_batch.last_seq}" in str(
+        raised.value
+    )
+    assert "kept by another node" in str(raised.value) and "aulario init" in str(raised.value)
+    a.checkpoints.on_committed([first_batch], a.now)
+    assert a.checkpoints.last(a.now, first_batch.last_seq) == []
 
 
-def test_another_history_stops_it_whatever_incarnation_signed(node: Make) -> None:
-    forged = chain(2, body_bytes=8)
+def test_checkpoint_of_a_different_history_stops_the_server_for_any_incarnation(node: NodeFactory) -> None:
+    other_history = chain(2, body_bytes=8)
     a = node("a", chain(2))
     with pytest.raises(LogContradicted, match="the histories differ"):
-        a.hear(a.signs(forged[-1], incarnation="a0"))
+        a.receive(a.sign_batch(other_history[-1], incarnation="a0"))
 
 
-def test_a_directory_made_anew_is_not_held_to_what_the_old_one_had(node: Make) -> None:
-    first, second = chain(2)
-    a = node("a", [first])
-    assert a.hear(a.signs(second, incarnation="a0")) == []
+def test_new_incarnation_may_be_behind_the_checkpoints_of_the_old_one(node: NodeFactory) -> None:
+    first_batch, second_batch = chain(2)
+    a = node("a", [first_batch])
+    assert a.receive(a.sign_batch(second_batch, incarnation="a0")) == []
 
 
-def test_nothing_but_its_own_signature_stops_it(node: Make) -> None:
-    first, second = chain(2)
-    a, b = node("a", [first]), node("b")
-    of_b = b.signs(second)
-    assert a.hear(of_b._replace(checkpoint=a.signs(second).checkpoint)) == []
+def test_checkpoint_with_another_servers_signature_is_ignored(node: NodeFactory) -> None:
+    first_batch, second_batch = chain(2)
+    a, b = node("a", [first_batch]), node("b")
+    signed_by_b = b.sign_batch(second_batch)
+    assert a.receive(signed_by_b._replace(checkpoint=a.sign_batch(second_batch).checkpoint)) == []
     assert a.checkpoints.keeper.ignored[UNSIGNED] == 1
     for _ in range(100):
-        a.hear(of_b._replace(checkpoint=a.signs(second).checkpoint))
+        a.receive(signed_by_b._replace(checkpoint=a.sign_batch(second_batch).checkpoint))
     assert a.checkpoints.keeper.ignored[FLOOD] > 0
 
 
-@pytest.mark.parametrize("where", ["heads", "history"])
-def test_its_own_checkpoints_keep_a_cut_log_from_starting(node: Make, config: ClusterConfig, where: str) -> None:
-    first, second = chain(2)
-    a, data = node("a", [first]), config.server("a").data
-    if where == "heads":
-        checkpoint_files.replace(head_path(data, "a"), [a.signs(second)], durable=False)
+@pytest.mark.parametrize("location", ["heads", "history"])
+def test_truncated_log_does_not_start_if_local_checkpoints_are_ahead(
+    node: NodeFactory, config: ClusterConfig, location: str
+) -> None:
+    first_batch, second_batch = chain(2)
+    a, data = node("a", [first_batch]), config.server("a").data
+    if location == "heads":
+        checkpoint_files.replace(head_path(data, "a"), [a.sign_batch(second_batch)], durable=False)
     else:
-        checkpoint_files.append(history_path(data), checkpoint_files.record(a.signs(second)), durable=False)
+        checkpoint_files.append(history_path(data), checkpoint_files.record(a.sign_batch(second_batch)), durable=False)
     with pytest.raises(LogContradicted, match="a checkpoint of its own"):
         a.start()
 
 
-def test_a_torn_history_goes_on_from_its_sound_part(node: Make, config: ClusterConfig) -> None:
-    first, second = chain(1), chain(1, after=head_of(chain(1)[-1]), epoch=2)
+def test_torn_checkpoint_history_is_continued_from_its_valid_part(node: NodeFactory, config: ClusterConfig) -> None:
+    first_batch, second_batch = chain(1), chain(1, after=head_of(chain(1)[-1]), epoch=2)
     path = history_path(config.server("a").data)
     a = node("a")
-    a.commit(first)
+    a.commit(first_batch)
     a.checkpoints.close()
     checkpoint_files.append(path, b"\0\x99torn", durable=False)
     a.start()
-    a.commit(second)
+    a.commit(second_batch)
     a.checkpoints.close()
-    found = read(path, HISTORY_BYTES_MAX)
-    assert found is not None and found.torn is None
-    assert found.signed == (a.signs(first[-1]), a.signs(second[-1]))
+    contents = read(path, HISTORY_BYTES_MAX)
+    assert contents is not None and contents.torn is None
+    assert contents.signed == (a.sign_batch(first_batch[-1]), a.sign_batch(second_batch[-1]))
 
 
-def test_a_rotated_key_signs_anew_what_the_old_one_had_signed(node: Make, config: ClusterConfig) -> None:
+def test_checkpoint_is_signed_again_after_a_key_rotation(node: NodeFactory, config: ClusterConfig) -> None:
     (batch,) = chain(1)
     a = node("a")
     a.commit([batch])
-    before = a.signs(batch)
-    give_keys(config.keys, "a", created="2026-02-01T12:00:00Z")
-    a.later(SAY_US)
-    said = told(a.later(SAY_US), "b")
-    assert said == [a.signs(batch)] != [before]
+    old_checkpoint = a.sign_batch(batch)
+    create_keys(config.keys, "a", created="2026-02-01T12:00:00Z")
+    a.advance(SAY_US)
+    checkpoints = sent_to(a.advance(SAY_US), "b")
+    assert checkpoints == [a.sign_batch(batch)] != [old_checkpoint]
 
 
-def test_a_server_without_a_key_signs_nothing_and_keeps_all_the_same(tmp_path: Path) -> None:
+def test_server_without_a_key_signs_nothing_but_stores_peer_checkpoints(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id=CLUSTER, faculties=0)
-    give_keys(config.keys, "b")
+    create_keys(config.keys, "b")
     for name in "ab":
         config.server(name).data.mkdir()
     (batch,) = chain(1)
     a, b = Node(config, "a"), Node(config, "b")
     assert a.commit([batch]) == []
-    a.hear(b.signs(batch))
-    assert told(a.later(SAY_US), "b") == [b.signs(batch)]
+    a.receive(b.sign_batch(batch))
+    assert sent_to(a.advance(SAY_US), "b") == [b.sign_batch(batch)]
     assert a.checkpoints.signed_seq == 0
 
 
-def test_what_a_revoked_key_has_signed_keeps_no_server_from_running_or_starting(
-    node: Make, config: ClusterConfig
-) -> None:
-    first, second = chain(2)
-    a, data = node("a", [first]), config.server("a").data
-    stolen = a.signs(second)
-    checkpoint_files.append(history_path(data), checkpoint_files.record(stolen), durable=False)
-    checkpoint_files.replace(head_path(data, "a"), [stolen], durable=False)
+def test_checkpoint_signed_by_a_revoked_key_does_not_stop_the_server(node: NodeFactory, config: ClusterConfig) -> None:
+    first_batch, second_batch = chain(2)
+    a, data = node("a", [first_batch]), config.server("a").data
+    revoked_checkpoint = a.sign_batch(second_batch)
+    checkpoint_files.append(history_path(data), checkpoint_files.record(revoked_checkpoint), durable=False)
+    checkpoint_files.replace(head_path(data, "a"), [revoked_checkpoint], durable=False)
     revoke_keys(config.keys, principals.server("a"))
     a.start()
-    assert a.hear(stolen) == []
+    assert a.receive(revoked_checkpoint) == []
     assert a.checkpoints.keeper.ignored[UNSIGNED] == 1
 
 
-def test_a_server_keeps_nothing_that_is_far_beyond_its_own_log(node: Make) -> None:
+def test_server_ignores_a_checkpoint_far_ahead_of_its_log(node: NodeFactory) -> None:
     (batch,) = chain(1)
     a, b = node("a"), node("b", [batch])
-    near, far = (batch.last_seq + AHEAD_EVENTS_MAX + beyond for beyond in (0, 1))
-    b.hear(a.signs(batch, seq=far))
+    near_seq, far_seq = (batch.last_seq + AHEAD_EVENTS_MAX + beyond for beyond in (0, 1))
+    b.receive(a.sign_batch(batch, seq=far_seq))
     assert b.checkpoints.keeper.kept("a") == ()
-    b.hear(a.signs(batch, seq=near))
-    assert b.checkpoints.keeper.kept("a") == (a.signs(batch, seq=near),)
+    b.receive(a.sign_batch(batch, seq=near_seq))
+    assert b.checkpoints.keeper.kept("a") == (a.sign_batch(batch, seq=near_seq),)
 
 
-def test_a_witness_keeps_nothing_of_an_epoch_that_it_has_not_begun(node: Make, config: ClusterConfig) -> None:
+def test_witness_ignores_a_checkpoint_from_a_future_epoch(node: NodeFactory, config: ClusterConfig) -> None:
     (batch,) = chain(1)
     a, witness, now = node("a"), WitnessCheckpoints(config, lambda: batch.epoch), ClockReading(0, 0)
-    witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.signs(batch, epoch=batch.epoch + 1))), now)
+    witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch, epoch=batch.epoch + 1))), now)
     assert witness.keeper.ignored[IMPLAUSIBLE] == 1
-    witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.signs(batch))), now)
-    assert witness.keeper.kept("a") == (a.signs(batch),)
+    witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch))), now)
+    assert witness.keeper.kept("a") == (a.sign_batch(batch),)
     witness.close()

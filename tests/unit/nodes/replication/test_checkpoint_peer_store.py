@@ -1,4 +1,4 @@
-"""Who keeps another's checkpoints believes its signature alone, and never gives a newer one away for an older one."""
+"""The store of peer checkpoints accepts only valid signatures, and never replaces a newer checkpoint by an older."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from nodes.replication.signed_checkpoints.peer_store import (
     UNSIGNED,
     PeerCheckpointStore,
 )
-from tests.unit.nodes.signers import CLUSTER, give_keys, signed
+from tests.unit.nodes.signers import CLUSTER, create_keys, signed
 
 REACHABLE_SEQ = 1 << 30
 
@@ -38,152 +38,160 @@ def is_plausible(checkpoint: Checkpoint) -> bool:
 
 @pytest.fixture
 def keys(tmp_path: Path) -> Path:
-    give_keys(tmp_path / "keys", "a", "b", "stranger")
+    create_keys(tmp_path / "keys", "a", "b", "stranger")
     return tmp_path / "keys"
 
 
 @pytest.fixture
-def keeper(keys: Path, tmp_path: Path) -> PeerCheckpointStore:
-    def store(node: str, some: Iterable[SignedCheckpoint]) -> None:
-        replace(head_path(tmp_path, node), some, durable=False)
+def peer_store(keys: Path, tmp_path: Path) -> PeerCheckpointStore:
+    def store(node: str, checkpoints: Iterable[SignedCheckpoint]) -> None:
+        replace(head_path(tmp_path, node), checkpoints, durable=False)
 
     return PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), store, is_plausible)
 
 
-def test_the_newest_is_kept_also_through_a_restart(keeper: PeerCheckpointStore, keys: Path, tmp_path: Path) -> None:
+def test_newest_checkpoint_is_kept_across_a_restart(
+    peer_store: PeerCheckpointStore, keys: Path, tmp_path: Path
+) -> None:
     for seq in (3, 9):
-        assert keeper.take(signed(keys, "a", seq)) is None
-    assert keeper.kept("a") == (signed(keys, "a", 9),)
-    again = PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), lambda node, some: None, is_plausible)
-    assert (again.kept("a"), again.kept("b")) == ((signed(keys, "a", 9),), ())
+        assert peer_store.take(signed(keys, "a", seq)) is None
+    assert peer_store.kept("a") == (signed(keys, "a", 9),)
+    restarted_store = PeerCheckpointStore(
+        tmp_path, CLUSTER, ["a", "b"], SigningKeys(keys), lambda node, checkpoints: None, is_plausible
+    )
+    assert (restarted_store.kept("a"), restarted_store.kept("b")) == ((signed(keys, "a", 9),), ())
 
 
-def test_who_says_an_older_one_is_given_the_newer(keeper: PeerCheckpointStore, keys: Path) -> None:
-    keeper.take(signed(keys, "a", 9))
-    assert keeper.take(signed(keys, "a", 3)) == signed(keys, "a", 9)
-    assert keeper.take(signed(keys, "a", 9)) is None
-    assert keeper.kept("a") == (signed(keys, "a", 9),)
+def test_older_checkpoint_is_answered_with_the_newer_one(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    peer_store.take(signed(keys, "a", 9))
+    assert peer_store.take(signed(keys, "a", 3)) == signed(keys, "a", 9)
+    assert peer_store.take(signed(keys, "a", 9)) is None
+    assert peer_store.kept("a") == (signed(keys, "a", 9),)
 
 
-def test_what_its_node_has_not_signed_is_not_kept(keeper: PeerCheckpointStore, keys: Path) -> None:
-    keeper.take(signed(keys, "a", 3))
-    of_b = signed(keys, "b", 9)
-    forged = of_b._replace(checkpoint=of_b.checkpoint._replace(node="a"))
-    assert keeper.take(forged) is None
-    assert keeper.take(signed(keys, "stranger", 9)) is None
-    assert (keeper.ignored[UNSIGNED], keeper.ignored[STRANGER]) == (1, 1)
-    assert keeper.kept("a") == (signed(keys, "a", 3),)
-    assert (keeper.kept("b"), keeper.kept("stranger")) == ((), ())
+def test_forged_checkpoint_or_one_from_an_unknown_node_is_ignored(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    peer_store.take(signed(keys, "a", 3))
+    signed_by_b = signed(keys, "b", 9)
+    forged = signed_by_b._replace(checkpoint=signed_by_b.checkpoint._replace(node="a"))
+    assert peer_store.take(forged) is None
+    assert peer_store.take(signed(keys, "stranger", 9)) is None
+    assert (peer_store.ignored[UNSIGNED], peer_store.ignored[STRANGER]) == (1, 1)
+    assert peer_store.kept("a") == (signed(keys, "a", 3),)
+    assert (peer_store.kept("b"), peer_store.kept("stranger")) == ((), ())
 
 
-def test_the_first_of_two_histories_stays(keeper: PeerCheckpointStore, keys: Path) -> None:
-    keeper.take(signed(keys, "a", 9))
-    keeper.take(signed(keys, "a", 9, history=1))
-    assert keeper.kept("a") == (signed(keys, "a", 9),)
-    assert keeper.ignored[TWO_HISTORIES] == 1
+def test_first_of_two_conflicting_checkpoints_is_kept(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    peer_store.take(signed(keys, "a", 9))
+    peer_store.take(signed(keys, "a", 9, history=1))
+    assert peer_store.kept("a") == (signed(keys, "a", 9),)
+    assert peer_store.ignored[TWO_HISTORIES] == 1
 
 
-def test_incarnations_are_kept_side_by_side_and_bounded(keeper: PeerCheckpointStore, keys: Path) -> None:
-    reach = (50, 10, 40, 20, 30)
-    assert len(reach) == INCARNATIONS_MAX + 1
-    for number, seq in enumerate(reach):
-        keeper.take(signed(keys, "a", seq, incarnation=str(number)))
-    assert [one.checkpoint.seq for one in keeper.kept("a")] == [50, 40, 20, 30]
+def test_one_checkpoint_per_incarnation_is_kept_up_to_a_limit(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    seqs = (50, 10, 40, 20, 30)
+    assert len(seqs) == INCARNATIONS_MAX + 1
+    for number, seq in enumerate(seqs):
+        peer_store.take(signed(keys, "a", seq, incarnation=str(number)))
+    assert [entry.checkpoint.seq for entry in peer_store.kept("a")] == [50, 40, 20, 30]
 
 
-def test_what_lies_there_unsigned_does_not_stand_in_the_way(keys: Path, tmp_path: Path) -> None:
-    huge = signed(keys, "a", 3)
-    huge = huge._replace(checkpoint=huge.checkpoint._replace(seq=1 << 40))
-    replace(head_path(tmp_path, "a"), [huge, signed(keys, "b", 4)], durable=False)
-    keeper = PeerCheckpointStore(tmp_path, CLUSTER, ["a"], SigningKeys(keys), lambda node, some: None, is_plausible)
-    assert keeper.kept("a") == ()
-    keeper.take(signed(keys, "a", 5))
-    assert keeper.kept("a") == (signed(keys, "a", 5),)
+def test_stored_checkpoints_with_invalid_signatures_are_ignored_on_load(keys: Path, tmp_path: Path) -> None:
+    tampered = signed(keys, "a", 3)
+    tampered = tampered._replace(checkpoint=tampered.checkpoint._replace(seq=1 << 40))
+    replace(head_path(tmp_path, "a"), [tampered, signed(keys, "b", 4)], durable=False)
+    peer_store = PeerCheckpointStore(
+        tmp_path, CLUSTER, ["a"], SigningKeys(keys), lambda node, checkpoints: None, is_plausible
+    )
+    assert peer_store.kept("a") == ()
+    peer_store.take(signed(keys, "a", 5))
+    assert peer_store.kept("a") == (signed(keys, "a", 5),)
 
 
 @pytest.fixture
-def signing(keys: Path) -> SigningKeys:
+def signing_keys(keys: Path) -> SigningKeys:
     return SigningKeys(keys)
 
 
 @pytest.fixture
-def following(signing: SigningKeys, tmp_path: Path) -> PeerCheckpointStore:
-    """A keeper whose keys the test reads again."""
-    return PeerCheckpointStore(tmp_path, CLUSTER, ["a", "b"], signing, lambda node, some: None, is_plausible)
+def reloading_store(signing_keys: SigningKeys, tmp_path: Path) -> PeerCheckpointStore:
+    """A store that uses the `signing_keys` fixture, so that the test can refresh its keys."""
+    return PeerCheckpointStore(
+        tmp_path, CLUSTER, ["a", "b"], signing_keys, lambda node, checkpoints: None, is_plausible
+    )
 
 
-def test_what_a_revoked_key_has_signed_counts_no_more_and_stands_in_nobodys_way(
-    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
+def test_checkpoint_of_a_revoked_key_is_ignored_and_does_not_block_new_ones(
+    reloading_store: PeerCheckpointStore, signing_keys: SigningKeys, keys: Path
 ) -> None:
-    stolen = signed(keys, "a", REACHABLE_SEQ)
-    following.take(stolen)
-    assert following.take(signed(keys, "a", 7)) == stolen
+    revoked_checkpoint = signed(keys, "a", REACHABLE_SEQ)
+    reloading_store.take(revoked_checkpoint)
+    assert reloading_store.take(signed(keys, "a", 7)) == revoked_checkpoint
     rotate_keys(keys, server("a"), keep_old=False)
-    signing.refresh()
-    assert following.kept("a") == ()
-    assert following.take(signed(keys, "a", 7)) is None
-    assert following.take(stolen) is None
-    assert (following.kept("a"), following.ignored[UNSIGNED]) == ((signed(keys, "a", 7),), 1)
+    signing_keys.refresh()
+    assert reloading_store.kept("a") == ()
+    assert reloading_store.take(signed(keys, "a", 7)) is None
+    assert reloading_store.take(revoked_checkpoint) is None
+    assert (reloading_store.kept("a"), reloading_store.ignored[UNSIGNED]) == ((signed(keys, "a", 7),), 1)
 
 
-def test_what_is_kept_counts_again_when_its_key_is_let_in_again(
-    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
+def test_stored_checkpoint_is_valid_again_when_its_key_is_allowed_again(
+    reloading_store: PeerCheckpointStore, signing_keys: SigningKeys, keys: Path
 ) -> None:
-    """A list that was empty for a moment gives no proof away."""
-    one = signed(keys, "a", 9)
-    following.take(one)
+    """A temporarily empty allow-list must not discard evidence."""
+    checkpoint = signed(keys, "a", 9)
+    reloading_store.take(checkpoint)
     public = load_secret(keys, server("a")).public
     revoke_keys(keys, server("a"))
-    signing.refresh()
-    assert following.kept("a") == ()
+    signing_keys.refresh()
+    assert reloading_store.kept("a") == ()
     save_allowed(keys, public)
-    signing.refresh()
-    assert following.kept("a") == (one,)
+    signing_keys.refresh()
+    assert reloading_store.kept("a") == (checkpoint,)
 
 
-def test_room_is_made_by_what_counts_no_more(
-    following: PeerCheckpointStore, signing: SigningKeys, keys: Path
+def test_checkpoints_of_revoked_keys_are_evicted_first(
+    reloading_store: PeerCheckpointStore, signing_keys: SigningKeys, keys: Path
 ) -> None:
-    following.take(signed(keys, "a", REACHABLE_SEQ, incarnation="stolen"))
+    reloading_store.take(signed(keys, "a", REACHABLE_SEQ, incarnation="stolen"))
     rotate_keys(keys, server("a"), keep_old=False)
-    signing.refresh()
-    own = tuple(signed(keys, "a", seq, incarnation=str(seq)) for seq in range(1, INCARNATIONS_MAX + 1))
-    for one in own:
-        following.take(one)
-    assert following.kept("a") == own
+    signing_keys.refresh()
+    valid_checkpoints = tuple(signed(keys, "a", seq, incarnation=str(seq)) for seq in range(1, INCARNATIONS_MAX + 1))
+    for checkpoint in valid_checkpoints:
+        reloading_store.take(checkpoint)
+    assert reloading_store.kept("a") == valid_checkpoints
 
 
-def test_what_cannot_be_is_not_kept(keeper: PeerCheckpointStore, keys: Path) -> None:
-    keeper.take(signed(keys, "a", 3))
-    keeper.take(signed(keys, "a", REACHABLE_SEQ + 1))
-    assert (keeper.kept("a"), keeper.ignored[IMPLAUSIBLE]) == ((signed(keys, "a", 3),), 1)
+def test_implausible_checkpoint_is_ignored(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    peer_store.take(signed(keys, "a", 3))
+    peer_store.take(signed(keys, "a", REACHABLE_SEQ + 1))
+    assert (peer_store.kept("a"), peer_store.ignored[IMPLAUSIBLE]) == ((signed(keys, "a", 3),), 1)
 
 
-def test_messages_are_read_as_checkpoints_of_this_cluster_or_counted(keeper: PeerCheckpointStore, keys: Path) -> None:
-    one = signed(keys, "a", 3)
-    other = one._replace(checkpoint=one.checkpoint._replace(cluster_id="another"))
-    assert keeper.read(encode(one), 0) == one
-    assert keeper.read(encode(other), 0) is None
-    assert keeper.read(b"junk", 0) is None
-    assert (keeper.ignored[ANOTHER_CLUSTER], keeper.ignored[MALFORMED]) == (1, 1)
+def test_malformed_checkpoint_or_one_of_another_cluster_is_counted(peer_store: PeerCheckpointStore, keys: Path) -> None:
+    checkpoint = signed(keys, "a", 3)
+    foreign_checkpoint = checkpoint._replace(checkpoint=checkpoint.checkpoint._replace(cluster_id="another"))
+    assert peer_store.read(encode(checkpoint), 0) == checkpoint
+    assert peer_store.read(encode(foreign_checkpoint), 0) is None
+    assert peer_store.read(b"junk", 0) is None
+    assert (peer_store.ignored[ANOTHER_CLUSTER], peer_store.ignored[MALFORMED]) == (1, 1)
 
 
-def test_a_flood_is_looked_at_within_bounds(keeper: PeerCheckpointStore, keys: Path) -> None:
+def test_checkpoint_checks_are_rate_limited(peer_store: PeerCheckpointStore, keys: Path) -> None:
     encoded = encode(signed(keys, "a", 3))
-    read = [keeper.read(encoded, CHECKS_US) is not None for _ in range(CHECKS_MAX + 5)]
-    assert read.count(True) == CHECKS_MAX
-    assert keeper.ignored[FLOOD] == 5
-    assert keeper.read(encoded, 2 * CHECKS_US) is not None
+    was_read = [peer_store.read(encoded, CHECKS_US) is not None for _ in range(CHECKS_MAX + 5)]
+    assert was_read.count(True) == CHECKS_MAX
+    assert peer_store.ignored[FLOOD] == 5
+    assert peer_store.read(encoded, 2 * CHECKS_US) is not None
 
 
-def test_a_rotated_key_is_followed(keys: Path) -> None:
-    signing = SigningKeys(keys, "a")
-    before = signing.seed
-    assert not signing.refresh()
-    give_keys(keys, "a", created="2026-02-01T12:00:00Z")
-    assert signing.refresh()
-    assert signing.seed not in (None, before)
-    assert len(signing.of("a")) == 2, "the old key is allowed until it is revoked"
+def test_signing_keys_pick_up_a_rotated_key(keys: Path) -> None:
+    signing_keys = SigningKeys(keys, "a")
+    old_seed = signing_keys.seed
+    assert not signing_keys.refresh()
+    create_keys(keys, "a", created="2026-02-01T12:00:00Z")
+    assert signing_keys.refresh()
+    assert signing_keys.seed not in (None, old_seed)
+    assert len(signing_keys.of("a")) == 2, "the old key is allowed until it is revoked"
 
 
 def test_without_a_key_nothing_is_signed(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""R10: a witness whose register is lost gets one from what those servers know that may have led last."""
+"""R10: a lost witness register is rebuilt from the registers of the servers that may have been primary last."""
 
 from __future__ import annotations
 
@@ -28,28 +28,28 @@ from nodes.replication.signed_checkpoints.issuer import how_to_refill
 
 
 @dataclass(frozen=True)
-class Stopped:
-    """A cluster that has run: b died, a went on alone and learnt of it, b could not."""
+class StoppedCluster:
+    """A stopped cluster in which b died and a continued alone, so that b has an outdated register."""
 
     config: ClusterConfig
     a: Member
     b: Member
 
     @property
-    def grown(self) -> Register:
-        """What b knows."""
+    def old_register(self) -> Register:
+        """The register that b has."""
         return Register("c", 6, self.a, (self.a, self.b), 1, "a-life")
 
     @property
-    def shrunk(self) -> Register:
-        """What a and the witness know."""
+    def new_register(self) -> Register:
+        """The register that a and the witness have."""
         return Register("c", 7, self.a, (self.a,), 1, "a-life")
 
     @property
     def path(self) -> Path:
         return register_path(self.config.witness.data)
 
-    def learn(self, server: str, register: Register) -> None:
+    def store_register(self, server: str, register: Register) -> None:
         self._record(server, REGISTER, register)
 
     def propose(self, server: str, register: Register) -> None:
@@ -60,24 +60,24 @@ class Stopped:
         log.write(LogWrite(records=((name, register.pack()),)))
         log.close()
 
-    def lose(self, server: str) -> Path:
+    def lose_data(self, server: str) -> Path:
         data = self.config.server(server).data
         return data.rename(data.with_name(f"lost-{server}"))
 
-    def stored(self) -> Register | None:
+    def stored_register(self) -> Register | None:
         record = witness_state_file.load(self.path)
         return None if record is None else unpack_register(record)
 
 
 @pytest.fixture
-def stopped(tmp_path: Path) -> Stopped:
+def cluster(tmp_path: Path) -> StoppedCluster:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
-    found = Stopped(config, *(member_of(config, name) for name in "ab"))
-    found.learn("a", found.shrunk)
-    found.learn("b", found.grown)
-    witness_state_file.save(found.path, found.shrunk.pack())
-    return found
+    stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
+    stopped_cluster.store_register("a", stopped_cluster.new_register)
+    stopped_cluster.store_register("b", stopped_cluster.old_register)
+    witness_state_file.save(stopped_cluster.path, stopped_cluster.new_register.pack())
+    return stopped_cluster
 
 
 def member_of(config: ClusterConfig, server: str) -> Member:
@@ -86,130 +86,137 @@ def member_of(config: ClusterConfig, server: str) -> Member:
     return Member(log.identity.node, log.identity.incarnation)
 
 
-def test_the_newest_register_stays(stopped: Stopped) -> None:
-    assert rebuild_witness(stopped.config) == (False, ())
-    newer = stopped.shrunk._replace(epoch=9)
-    witness_state_file.save(stopped.path, newer.pack())
-    assert rebuild_witness(stopped.config) == (False, ())
-    assert stopped.stored() == newer, "its last change may not have reached anybody"
+def test_rebuild_keeps_a_register_that_is_up_to_date(cluster: StoppedCluster) -> None:
+    assert rebuild_witness(cluster.config) == (False, ())
+    newer_register = cluster.new_register._replace(epoch=9)
+    witness_state_file.save(cluster.path, newer_register.pack())
+    assert rebuild_witness(cluster.config) == (False, ())
+    assert cluster.stored_register() == newer_register, "the witness may know more than any server"
 
 
-def test_what_was_saved_of_a_server_is_used_once(stopped: Stopped) -> None:
-    save_known(stopped.config.server("a"), stopped.config.witness.data)
-    assert rebuild_witness(stopped.config) == (False, ())
-    newer = stopped.shrunk._replace(epoch=9)
-    stopped.learn("a", newer)
-    assert rebuild_witness(stopped.config) == (True, ())
-    register = stopped.stored()
-    assert register is not None and register.epoch > newer.epoch, "what was saved is older than what the server knows"
+def test_saved_copy_of_a_servers_register_is_used_only_once(cluster: StoppedCluster) -> None:
+    save_known(cluster.config.server("a"), cluster.config.witness.data)
+    assert rebuild_witness(cluster.config) == (False, ())
+    newer_register = cluster.new_register._replace(epoch=9)
+    cluster.store_register("a", newer_register)
+    assert rebuild_witness(cluster.config) == (True, ())
+    register = cluster.stored_register()
+    assert register is not None and register.epoch > newer_register.epoch, "the saved copy is outdated"
 
 
-@pytest.mark.parametrize("left", ["nothing", "no directory", "an old copy", "a damaged one"])
-def test_another_one_is_made_anew_and_what_was_there_is_kept(stopped: Stopped, left: str) -> None:
-    path = stopped.path
-    if left == "an old copy":
-        witness_state_file.save(path, stopped.grown.pack())
-    elif left == "a damaged one":
+@pytest.mark.parametrize("damage", ["nothing", "no directory", "an old copy", "a damaged one"])
+def test_missing_old_or_damaged_register_is_rebuilt_and_the_old_file_is_kept(
+    cluster: StoppedCluster, damage: str
+) -> None:
+    path = cluster.path
+    if damage == "an old copy":
+        witness_state_file.save(path, cluster.old_register.pack())
+    elif damage == "a damaged one":
         path.write_bytes(path.read_bytes()[:-1] + b"\0")
     else:
         path.unlink()
-        if left == "no directory":
+        if damage == "no directory":
             path.parent.rmdir()
-    was = [path.read_bytes()] if path.exists() else []
-    assert rebuild_witness(stopped.config) == (True, ())
-    assert stopped.stored() == Register("c", 8, stopped.a, (stopped.a,), 2, "")
-    assert [one.read_bytes() for one in path.parent.glob("register.aside-*")] == was
-    assert not rebuild_witness(stopped.config).is_anew, "once"
+    old_contents = [path.read_bytes()] if path.exists() else []
+    assert rebuild_witness(cluster.config) == (True, ())
+    assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 2, "")
+    assert [backup_file.read_bytes() for backup_file in path.parent.glob("register.aside-*")] == old_contents
+    assert not rebuild_witness(cluster.config).is_anew, "a second rebuild changes nothing"
 
 
 @pytest.mark.parametrize("running", ["server-a", "server-b", "witness"])
-def test_nothing_is_made_while_one_of_them_runs(stopped: Stopped, running: str) -> None:
-    stopped.path.unlink()
-    lock = DirectoryLock(stopped.path.parent.with_name(running))
+def test_rebuild_is_refused_while_a_server_or_the_witness_runs(cluster: StoppedCluster, running: str) -> None:
+    cluster.path.unlink()
+    lock = DirectoryLock(cluster.path.parent.with_name(running))
     with pytest.raises(LogInUse, match=running):
-        rebuild_witness(stopped.config)
+        rebuild_witness(cluster.config)
     lock.release()
-    assert stopped.stored() is None
+    assert cluster.stored_register() is None
 
 
-def test_who_is_not_in_sync_need_not_be_there(stopped: Stopped) -> None:
-    """It could not have changed the register since."""
-    stopped.path.unlink()
-    stopped.lose("b")
-    assert rebuild_witness(stopped.config) == (True, ("b",))
-    assert stopped.stored() == Register("c", 8, stopped.a, (stopped.a,), 2, "")
-    assert rebuild_witness(stopped.config) == (False, ("b",)), "and what b knows nobody can say"
+def test_rebuild_does_not_need_a_server_that_is_out_of_sync(cluster: StoppedCluster) -> None:
+    """A server that is out of sync cannot have changed the register."""
+    cluster.path.unlink()
+    cluster.lose_data("b")
+    assert rebuild_witness(cluster.config) == (True, ("b",))
+    assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 2, "")
+    assert rebuild_witness(cluster.config) == (False, ("b",)), "b is still reported as missing"
 
 
-def test_who_may_have_been_counted_in_since_must_be_there(stopped: Stopped) -> None:
-    """The witness may have done what it was asked, and that one may have taken over and served alone, before the one
-    who asked heard of it: R10's own argument needs both."""
-    stopped.path.unlink()
-    stopped.propose("a", stopped.shrunk._replace(epoch=8, in_sync=(stopped.a, stopped.b)))
-    there, away = stopped.config.server("b").data, stopped.lose("b")
-    with pytest.raises(RegisterMissing, match=rf"only by server b .* epoch 7.*incarnation {stopped.b.incarnation}"):
-        rebuild_witness(stopped.config)
-    away.rename(there)
-    stopped.learn("b", Register("c", 9, stopped.b, (stopped.b,), 1, "b-life"))
-    assert rebuild_witness(stopped.config) == (True, ())
-    assert stopped.stored() == Register("c", 10, stopped.b, (stopped.b,), 2, "")
+def test_rebuild_needs_a_server_that_was_proposed_as_in_sync(cluster: StoppedCluster) -> None:
+    """The witness may have accepted the proposal, and that server may have taken over before the proposer learned of
+    it. R10 therefore needs both servers.
+    """
+    cluster.path.unlink()
+    cluster.propose("a", cluster.new_register._replace(epoch=8, in_sync=(cluster.a, cluster.b)))
+    data_path, moved_path = cluster.config.server("b").data, cluster.lose_data("b")
+    with pytest.raises(RegisterMissing, match=rf"only by server b .* epoch 7.*incarnation {cluster.b.incarnation}"):
+        rebuild_witness(cluster.config)
+    moved_path.rename(data_path)
+    cluster.store_register("b", Register("c", 9, cluster.b, (cluster.b,), 1, "b-life"))
+    assert rebuild_witness(cluster.config) == (True, ())
+    assert cluster.stored_register() == Register("c", 10, cluster.b, (cluster.b,), 2, "")
 
 
-def test_who_was_asked_for_before_the_register_that_stands_need_not_be_there(stopped: Stopped) -> None:
-    stopped.path.unlink()
-    stopped.propose("a", stopped.grown)
-    stopped.lose("b")
-    assert rebuild_witness(stopped.config) == (True, ("b",))
+def test_rebuild_does_not_need_a_server_proposed_before_the_current_register(cluster: StoppedCluster) -> None:
+    cluster.path.unlink()
+    cluster.propose("a", cluster.old_register)
+    cluster.lose_data("b")
+    assert rebuild_witness(cluster.config) == (True, ("b",))
 
 
-def test_who_never_heard_of_a_register_has_not_changed_it(tmp_path: Path) -> None:
+def test_rebuild_succeeds_if_one_server_has_never_stored_a_register(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
-    found = Stopped(config, *(member_of(config, name) for name in "ab"))
-    found.learn("a", found.grown)
-    found.path.unlink()
+    stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
+    stopped_cluster.store_register("a", stopped_cluster.old_register)
+    stopped_cluster.path.unlink()
     assert rebuild_witness(config) == (True, ())
-    assert found.stored() == Register("c", 7, found.a, (found.a, found.b), 2, "")
+    assert stopped_cluster.stored_register() == Register(
+        "c", 7, stopped_cluster.a, (stopped_cluster.a, stopped_cluster.b), 2, ""
+    )
 
 
-@pytest.mark.parametrize("is_made_anew", [False, True])
-def test_who_may_have_led_last_must_be_there(stopped: Stopped, is_made_anew: bool) -> None:
-    stopped.path.unlink()
-    stopped.lose("a")
-    if is_made_anew:
+@pytest.mark.parametrize("is_reinitialized", [False, True])
+def test_rebuild_needs_the_server_that_may_have_been_primary_last(
+    cluster: StoppedCluster, is_reinitialized: bool
+) -> None:
+    cluster.path.unlink()
+    cluster.lose_data("a")
+    if is_reinitialized:
         with pytest.raises(RegisterMissing):
-            initialise(stopped.config)
-        stopped.learn("a", stopped.grown)  # as it would from a beacon while no witness answers (R15)
-    with pytest.raises(RegisterMissing, match=rf"only by server a .* epoch 6.*incarnation {stopped.a.incarnation}"):
-        rebuild_witness(stopped.config)
-    assert stopped.stored() is None
+            initialise(cluster.config)
+        cluster.store_register("a", cluster.old_register)  # as it would from a beacon while no witness answers (R15)
+    with pytest.raises(RegisterMissing, match=rf"only by server a .* epoch 6.*incarnation {cluster.a.incarnation}"):
+        rebuild_witness(cluster.config)
+    assert cluster.stored_register() is None
 
 
-def test_nobody_who_is_there_knows_one(stopped: Stopped) -> None:
-    stopped.path.unlink()
+def test_rebuild_fails_if_no_server_data_is_available(cluster: StoppedCluster) -> None:
+    cluster.path.unlink()
     for name in "ab":
-        stopped.lose(name)
+        cluster.lose_data(name)
     with pytest.raises(RegisterMissing):
-        rebuild_witness(stopped.config)
+        rebuild_witness(cluster.config)
 
 
-@pytest.mark.parametrize("at", ["witness", "server"])
-def test_two_histories_seed_nothing(stopped: Stopped, at: str) -> None:
-    other = Register("c", 7, stopped.b, (stopped.b,), 1, "b-life")
-    if at == "server":
-        stopped.learn("b", other)
-        stopped.path.unlink()
+@pytest.mark.parametrize("location", ["witness", "server"])
+def test_rebuild_fails_if_two_registers_of_one_epoch_differ(cluster: StoppedCluster, location: str) -> None:
+    conflicting_register = Register("c", 7, cluster.b, (cluster.b,), 1, "b-life")
+    if location == "server":
+        cluster.store_register("b", conflicting_register)
+        cluster.path.unlink()
     else:
-        witness_state_file.save(stopped.path, other.pack())
+        witness_state_file.save(cluster.path, conflicting_register.pack())
     with pytest.raises(RegistersDiffer, match="epoch 7"):
-        rebuild_witness(stopped.config)
-    assert stopped.stored() == (other if at == "witness" else None)
+        rebuild_witness(cluster.config)
+    assert cluster.stored_register() == (conflicting_register if location == "witness" else None)
 
 
-def test_another_clusters_register_is_left_alone(stopped: Stopped) -> None:
-    witness_state_file.save(stopped.path, stopped.grown._replace(cluster_id="another").pack())
+def test_rebuild_refuses_to_replace_another_clusters_register(cluster: StoppedCluster) -> None:
+    witness_state_file.save(cluster.path, cluster.old_register._replace(cluster_id="another").pack())
     with pytest.raises(WrongCluster):
-        rebuild_witness(stopped.config)
+        rebuild_witness(cluster.config)
 
 
 def test_advice_to_replace_a_log_first_requires_another_server_in_sync(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""The data directories of servers whose log an engine holds."""
+"""Data directories of servers whose log is stored in an external engine (NATS JetStream)."""
 
 from __future__ import annotations
 
@@ -17,15 +17,18 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.replication.datadir import initialise, open_log, register_path
 
 
-def test_such_a_log_is_opened_with_its_engine_only_and_there_is_no_register(tmp_path: Path) -> None:
-    without = one_host(tmp_path, cluster_id="c")
-    config, own = replace(without, engine=JetStreamConfig(("nats://n:1",), "s")), without.server("a")
+def test_engine_log_has_no_register_file_and_opens_only_with_its_engine(tmp_path: Path) -> None:
+    config_without_engine = one_host(tmp_path, cluster_id="c")
+    config, server = (
+        replace(config_without_engine, engine=JetStreamConfig(("nats://n:1",), "s")),
+        config_without_engine.server("a"),
+    )
     initialise(config)
     assert not register_path(config.witness.data).exists()
-    open_log(without, own).close()
-    with closing(LmdbLog.open(own.data)) as log:
-        me = Member("a", log.identity.incarnation)
-        log.write(LogWrite(records=((REGISTER, Register("c", 2, me, (me, ENGINE), 0).pack()),)))
-    open_log(config, own).close()
+    open_log(config_without_engine, server).close()
+    with closing(LmdbLog.open(server.data)) as log:
+        member = Member("a", log.identity.incarnation)
+        log.write(LogWrite(records=((REGISTER, Register("c", 2, member, (member, ENGINE), 0).pack()),)))
+    open_log(config, server).close()
     with pytest.raises(ConfigError, match="engine: is missing"):
-        open_log(without, own)
+        open_log(config_without_engine, server)

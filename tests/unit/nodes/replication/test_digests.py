@@ -58,7 +58,7 @@ class Primary:
         self.driver.fsync()
 
     def turn(self) -> list[Any]:
-        return [tell.message for tell in self.digests.on_turn(self.driver.now)]
+        return [effect.message for effect in self.digests.on_turn(self.driver.now)]
 
     def child(self) -> int:
         assert self.digests._job is not None
@@ -77,7 +77,7 @@ def primary() -> Iterator[Primary]:
         yield primary
 
 
-def test_the_digest_is_of_the_state_at_the_point_and_is_sent_again(primary: Primary) -> None:
+def test_digest_covers_the_state_at_the_digest_point_and_is_resent(primary: Primary) -> None:
     head = primary.driver.replica.node.chain.head
     primary.reach_point()
     primary.driver.submit("ana", Credit("r2", 7))
@@ -100,10 +100,10 @@ def test_an_unchanged_state_is_not_hashed_again(primary: Primary) -> None:
 def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commits: bool) -> None:
     driver, node = primary.driver, primary.driver.replica.node
     driver.join()
-    committed = node.chain.head
+    committed_head = node.chain.head
     driver.submit("ana", Credit("r2", 7))
     driver.fsync()
-    speculative = node.chain.head
+    speculative_head = node.chain.head
     driver.now_us += SMALL_LOG_INTERVAL_US
     driver.submit("ana", Credit("r3", 1))
     driver.fsync()
@@ -113,12 +113,12 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
     else:
         epoch = driver.epoch + 1
         entry = LogEntry(0, Ledger.name, "Credited", 1, "client", "other", (1,))
-        other = encode_batch(epoch, speculative.seq, committed.hash, committed.ts_us + 1, [entry])
+        other_batch = encode_batch(epoch, speculative_head.seq, committed_head.hash, committed_head.ts_us + 1, [entry])
         driver.deliver(Registered(register(epoch, B, B), 0))
-        seq = other.last_seq
-        driver.deliver(Batches(CLUSTER, epoch, seq, committed.seq, committed.hash, seq, (other.data,)))
-    assert node.commit_seq >= speculative.seq
-    assert [digest.hash for digest in primary.turn()] == ([speculative.hash] if commits else [])
+        seq = other_batch.last_seq
+        driver.deliver(Batches(CLUSTER, epoch, seq, committed_head.seq, committed_head.hash, seq, (other_batch.data,)))
+    assert node.commit_seq >= speculative_head.seq
+    assert [digest.hash for digest in primary.turn()] == ([speculative_head.hash] if commits else [])
 
 
 @pytest.mark.parametrize(
@@ -152,16 +152,16 @@ def test_a_failed_fork_does_not_stop_the_server(primary: Primary, monkeypatch: p
 def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None:
     with socket.create_server(("127.0.0.1", 0)):
         primary.reach_point(fault=signal.pause)
-    hanging = primary.child()
-    wait_for(lambda: os.sched_getscheduler(hanging) == os.SCHED_IDLE, "the child has the lowest priority")
-    assert sorted(os.listdir(f"/proc/{hanging}/fd")) == ["1", "2"]
+    hanging_pid = primary.child()
+    wait_for(lambda: os.sched_getscheduler(hanging_pid) == os.SCHED_IDLE, "the child has the lowest priority")
+    assert sorted(os.listdir(f"/proc/{hanging_pid}/fd")) == ["1", "2"]
     primary.reach_point()
-    assert primary.child() == hanging, "a point is skipped while a child is running"
+    assert primary.child() == hanging_pid, "a point is skipped while a child is running"
     with capture_logs() as lines:
         primary.reach_point(RESTART_US)
     assert [line["why"] for line in lines] == ["the process did not finish in time"]
     assert len(primary.await_child()) == 1
-    wait_for(lambda: primary.turn() == [] and not Path(f"/proc/{hanging}").exists(), "the killed child is reaped")
+    wait_for(lambda: primary.turn() == [] and not Path(f"/proc/{hanging_pid}").exists(), "the killed child is reaped")
 
 
 def test_closing_leaves_no_child(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,6 +183,6 @@ def test_an_application_without_snapshots_has_no_digests(missing: str) -> None:
 @pytest.mark.parametrize("change", [{"cluster_id": "other"}, {"node": "a"}, {"node": "z"}])
 def test_only_digests_of_configured_peers_count(primary: Primary, change: dict[str, str]) -> None:
     primary.reach_point()
-    [own] = primary.await_child()
-    primary.digests.on_message(own._replace(**{"node": "b", "digest": bytes(32), **change}))
+    [own_digest] = primary.await_child()
+    primary.digests.on_message(own_digest._replace(**{"node": "b", "digest": bytes(32), **change}))
     assert (primary.digests.comparer.comparisons, primary.digests.ignored.total()) == (0, 1)

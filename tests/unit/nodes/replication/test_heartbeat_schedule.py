@@ -1,4 +1,4 @@
-"""What a server publishes about itself, and when."""
+"""Which heartbeats a server publishes, and when."""
 
 from __future__ import annotations
 
@@ -28,54 +28,54 @@ def later(now: ClockReading, us: int) -> ClockReading:
     return ClockReading(now.boot_us + us, now.wall_us + us)
 
 
-def test_the_active_server_says_that_it_leads(servers: SimulatedServers) -> None:
-    node_beat, alive_beat = heartbeats(servers, "a").due(servers.now)
+def test_active_server_publishes_node_and_legacy_heartbeats(servers: SimulatedServers) -> None:
+    node_frame, legacy_frame = heartbeats(servers, "a").due(servers.now)
     node = servers.replica("a").node
-    beat = ServerHeartbeat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
-    assert decode_node_beat(node_beat) == beat
-    assert alive_beat.startswith(b"HB_ALIVE:PRIMARY ")
+    heartbeat = ServerHeartbeat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
+    assert decode_node_beat(node_frame) == heartbeat
+    assert legacy_frame.startswith(b"HB_ALIVE:PRIMARY ")
 
 
-def test_a_passive_server_never_looks_alive_to_older_subscribers(servers: SimulatedServers) -> None:
+def test_passive_server_publishes_no_legacy_heartbeat(servers: SimulatedServers) -> None:
     [frame] = heartbeats(servers, "b").due(servers.now)
-    beat = decode_node_beat(frame)
-    assert beat is not None
-    assert (beat.node, beat.role, beat.active) == ("b", "backup", False)
+    heartbeat = decode_node_beat(frame)
+    assert heartbeat is not None
+    assert (heartbeat.node, heartbeat.role, heartbeat.active) == ("b", "backup", False)
 
 
-def test_whoever_is_not_the_central_server_is_the_backup_whatever_its_role(servers: SimulatedServers) -> None:
-    _, alive_beat = heartbeats(servers, "a", is_central=False).due(servers.now)
-    assert alive_beat.startswith(b"HB_ALIVE:BACKUP ")
+def test_legacy_heartbeat_of_a_non_central_server_says_backup_even_if_primary(servers: SimulatedServers) -> None:
+    _, legacy_frame = heartbeats(servers, "a", is_central=False).due(servers.now)
+    assert legacy_frame.startswith(b"HB_ALIVE:BACKUP ")
 
 
-def test_a_beat_leaves_every_interval_and_the_older_one_every_second(servers: SimulatedServers) -> None:
-    beats, now = heartbeats(servers, "a"), servers.now
-    assert len(beats.due(now)) == 2
-    assert beats.next_us == now.boot_us + INTERVAL_US
-    assert beats.due(later(now, INTERVAL_US - 1)) == []
-    assert len(beats.due(later(now, INTERVAL_US))) == 1
-    assert len(beats.due(later(now, ALIVE_US))) == 2
+def test_node_heartbeat_is_sent_every_interval_and_the_legacy_one_every_second(servers: SimulatedServers) -> None:
+    schedule, now = heartbeats(servers, "a"), servers.now
+    assert len(schedule.due(now)) == 2
+    assert schedule.next_us == now.boot_us + INTERVAL_US
+    assert schedule.due(later(now, INTERVAL_US - 1)) == []
+    assert len(schedule.due(later(now, INTERVAL_US))) == 1
+    assert len(schedule.due(later(now, ALIVE_US))) == 2
 
 
-def test_a_server_that_does_not_lead_beats_less_often(servers: SimulatedServers) -> None:
+def test_passive_server_sends_heartbeats_less_often(servers: SimulatedServers) -> None:
     replica, now = servers.replica("b"), ClockReading(0, 0)
-    beats = HeartbeatSchedule("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
-    assert [len(beats.due(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
+    schedule = HeartbeatSchedule("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
+    assert [len(schedule.due(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
 
 
-def test_a_change_of_role_is_said_at_once(servers: SimulatedServers) -> None:
-    beats, now = heartbeats(servers, "a"), servers.now
-    beats.due(now)
-    assert beats.due(now) == []
-    beats.hasten()
-    assert len(beats.due(now)) == 1
+def test_hasten_makes_a_heartbeat_due_at_once(servers: SimulatedServers) -> None:
+    schedule, now = heartbeats(servers, "a"), servers.now
+    schedule.due(now)
+    assert schedule.due(now) == []
+    schedule.hasten()
+    assert len(schedule.due(now)) == 1
 
 
 def test_r9_an_active_server_whose_disk_hangs_is_silent(servers: SimulatedServers) -> None:
-    beats, replica = heartbeats(servers, "a"), servers.replica("a")
+    schedule, replica = heartbeats(servers, "a"), servers.replica("a")
     servers.cluster.stall("a", 2_000_000)
     servers.run(replica.submit, None, NAME, RaiseAlert("OVERLOAD", None), servers.now)
     servers.cluster.run_until(lambda: not replica.speaks(servers.now), 1_000_000, "a write that hangs")
     assert replica.active
-    assert beats.due(servers.now) == []
-    assert beats.next_us > servers.now.boot_us
+    assert schedule.due(servers.now) == []
+    assert schedule.next_us > servers.now.boot_us

@@ -1,4 +1,4 @@
-"""Writes that wait together become one write with the same effect."""
+"""Queued log writes are merged into one write with the same effect."""
 
 from __future__ import annotations
 
@@ -28,36 +28,38 @@ def log_with(writes: list[LogWrite]) -> MemoryLog:
         st.tuples(st.integers(0, 2), st.booleans(), st.sampled_from(["promised", "register"])), min_size=1, max_size=8
     )
 )
-def test_one_write_does_what_all_do(steps: list[tuple[int, bool, str]]) -> None:
+def test_merged_write_has_the_same_effect_as_the_separate_writes(steps: list[tuple[int, bool, str]]) -> None:
     batches = grow(2 * len(steps), events=1)
     writes: list[LogWrite] = []
-    at = 0
+    position = 0
     for number, (count, commits, record) in enumerate(steps):
-        taken = batches[at : at + count]
-        at += count
-        writes.append(LogWrite(taken, commit_seq=at if commits else None, records=((record, bytes([number])),)))
-    apart, together = log_with(writes), log_with([merged(writes)])
-    assert together.head() == apart.head()
-    assert together.commit_seq() == apart.commit_seq()
-    assert list(together.batches()) == list(apart.batches())
+        step_batches = batches[position : position + count]
+        position += count
+        writes.append(
+            LogWrite(step_batches, commit_seq=position if commits else None, records=((record, bytes([number])),))
+        )
+    separate_log, merged_log = log_with(writes), log_with([merged(writes)])
+    assert merged_log.head() == separate_log.head()
+    assert merged_log.commit_seq() == separate_log.commit_seq()
+    assert list(merged_log.batches()) == list(separate_log.batches())
     for record in ("promised", "register"):
-        assert together.record(record) == apart.record(record)
+        assert merged_log.record(record) == separate_log.record(record)
 
 
-def test_a_truncation_stays_first() -> None:
-    others = grow(2, BATCHES[0], epoch=2)
-    writes = [LogWrite([others[0]], truncate_after=3), LogWrite([others[1]])]
+def test_merged_write_applies_a_leading_truncation_first() -> None:
+    new_epoch_batches = grow(2, BATCHES[0], epoch=2)
+    writes = [LogWrite([new_epoch_batches[0]], truncate_after=3), LogWrite([new_epoch_batches[1]])]
     log = log_with([LogWrite(BATCHES), merged(writes)])
-    assert list(log.batches()) == [BATCHES[0], *others]
+    assert list(log.batches()) == [BATCHES[0], *new_epoch_batches]
 
 
-def test_a_truncation_behind_other_writes_is_refused() -> None:
+def test_merging_a_truncation_after_other_writes_is_refused() -> None:
     with pytest.raises(AssertionError):
         merged([LogWrite(BATCHES), LogWrite(truncate_after=3)])
 
 
 def test_queued_writes_are_merged_up_to_a_truncation_and_finished_at_close(tmp_path):
-    log, others = log_with([]), grow(2, BATCHES[0], epoch=2)
+    log, new_epoch_batches = log_with([]), grow(2, BATCHES[0], epoch=2)
     is_writing, may_continue, heads = threading.Event(), threading.Event(), []
 
     def after_write(seconds):
@@ -68,9 +70,14 @@ def test_queued_writes_are_merged_up_to_a_truncation_and_finished_at_close(tmp_p
     writer = LogWriter(log, tmp_path, after_write)
     writer.submit(PersistWrite(1, LogWrite(BATCHES[:1])))
     assert is_writing.wait(WITHIN_S)
-    writes = LogWrite(BATCHES[1:2]), LogWrite(BATCHES[2:]), LogWrite(others[:1], truncate_after=3), LogWrite(others[1:])
+    writes = (
+        LogWrite(BATCHES[1:2]),
+        LogWrite(BATCHES[2:]),
+        LogWrite(new_epoch_batches[:1], truncate_after=3),
+        LogWrite(new_epoch_batches[1:]),
+    )
     for serial, write in enumerate(writes, start=2):
         writer.submit(PersistWrite(serial, write))
     may_continue.set()
     writer.close(WITHIN_S)
-    assert heads == [BATCHES[0].hash, BATCHES[-1].hash, others[-1].hash]
+    assert heads == [BATCHES[0].hash, BATCHES[-1].hash, new_epoch_batches[-1].hash]

@@ -1,4 +1,4 @@
-"""The links of two servers, on real sockets: what is heard is never heard before it was sent."""
+"""The links between two servers, on real sockets."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ from ops.lab.scratch_directory import free_base_port
 REGISTER = Register("c", 1, Member("a", "a1"), (Member("a", "a1"),), 1)
 
 
-class Heard:
-    """The messages of one server's links, and the clock reading that each came with."""
+class Inbox:
+    """Collects received messages with their clock readings."""
 
     def __init__(self) -> None:
-        self.at: list[tuple[Message, int]] = []
+        self.received: list[tuple[Message, int]] = []
 
     def __call__(self, message: Message, sender: str, now: ClockReading) -> None:
-        self.at.append((message, now.boot_us))
+        self.received.append((message, now.boot_us))
 
 
 class Idle:
@@ -44,7 +44,7 @@ class Idle:
         return None
 
     def on_turn(self, now: ClockReading) -> None:
-        """It has nothing to say."""
+        """Do nothing."""
 
 
 @pytest.fixture
@@ -52,14 +52,14 @@ def readings() -> Iterator[int]:
     return count()
 
 
-def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
+def test_beacon_is_timestamped_with_a_clock_reading_taken_after_receiving_it(
     tmp_path: Path, readings: Iterator[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
-    context, heard = sockets.context(), Heard()
+    context, inbox = sockets.context(), Inbox()
     loop = Loop(clock=lambda: ClockReading(next(readings), 0))
     authenticator = Authenticator(OPEN, loop, context, NODES_ALONE)
-    links = {name: PeerLinks(config, config.server(name), loop, context, authenticator, heard) for name in "ab"}
+    links = {name: PeerLinks(config, config.server(name), loop, context, authenticator, inbox) for name in "ab"}
     drained_at: list[int] = []
 
     def drain(socket: sockets.Socket) -> list[list[bytes]]:
@@ -68,37 +68,37 @@ def test_a_beacon_is_heard_by_a_clock_that_was_read_after_it_was_received(
 
     monkeypatch.setattr("nodes.replication.peer_links.drain", drain)
     sent_us = 0
-    while not heard.at:
+    while not inbox.received:
         sent_us += 1
         links["a"].emit(EmitBeacon(Beacon(REGISTER, 0, GENESIS_HASH, 0, 0, sent_us)))
         loop.turn(Idle())
-    assert isinstance(heard.at[0][0], Beacon)
-    assert heard.at[0][1] > drained_at[-1]
-    for one in links.values():
-        one.close()
+    assert isinstance(inbox.received[0][0], Beacon)
+    assert inbox.received[0][1] > drained_at[-1]
+    for peer_links in links.values():
+        peer_links.close()
     loop.close()
     context.term()
 
 
-def test_a_follower_of_another_cluster_is_told_nothing(tmp_path: Path) -> None:
+def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
-    context, loop, heard = sockets.context(), Loop(), Heard()
-    links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), heard)
-    caller = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
+    context, loop, inbox = sockets.context(), Loop(), Inbox()
+    links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
+    backup_socket = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
 
-    def is_told_after(cluster_id: str) -> bool:
-        caller.poll(60_000, zmq.POLLOUT)
-        caller.send(pack(Ack(cluster_id, 1, Member("b", "b1"), 1, GENESIS_HASH)))
-        before = len(heard.at)
-        while len(heard.at) == before:
+    def is_reachable_after_ack(cluster_id: str) -> bool:
+        backup_socket.poll(60_000, zmq.POLLOUT)
+        backup_socket.send(pack(Ack(cluster_id, 1, Member("b", "b1"), 1, GENESIS_HASH)))
+        count_before = len(inbox.received)
+        while len(inbox.received) == count_before:
             loop.turn(Idle())
-        gone = links.ignored["peer gone"]
+        undelivered_before = links.ignored["peer gone"]
         links.tell(SendMessage("b", Mismatch("c", 1, GENESIS_HASH, 1, GENESIS_HASH)))
-        return links.ignored["peer gone"] == gone
+        return links.ignored["peer gone"] == undelivered_before
 
-    assert not is_told_after("another")
-    assert is_told_after("c")
-    caller.close()
+    assert not is_reachable_after_ack("another")
+    assert is_reachable_after_ack("c")
+    backup_socket.close()
     links.close()
     loop.close()
     context.term()

@@ -1,4 +1,4 @@
-"""A server's snapshots: when they are written, and that nothing but a whole, signed one of this log is used."""
+"""When snapshots are written, and that only an intact, signed snapshot of the same log is used."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.manager import EVENTS, SnapshotManager
 from nodes.replication.snapshots.writer_process import SnapshotJob
 from tests.process.ledger_server import ROLES, LedgerFront
-from tests.unit.nodes.signers import give_keys
+from tests.unit.nodes.signers import create_keys
 from tests.unit.ops.command import REPOSITORY
 
 CREDITS = 30
@@ -45,7 +45,7 @@ class OtherLedger(Ledger):
 
 
 def write_log(path: Path, amount: int = 1) -> None:
-    """A log of credits, one a batch. The last one is not committed."""
+    """Write a log with one credit per batch. The last batch is not committed."""
     with closing(LmdbLog.create(path, NodeIdentity("campus", "a", "1"))) as log:
         head, batches = EMPTY, []
         for number in range(CREDITS):
@@ -58,7 +58,7 @@ def write_log(path: Path, amount: int = 1) -> None:
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
     config = one_host(tmp_path, cluster_id="campus", faculties=0)
-    give_keys(config.keys, "a", "b")
+    create_keys(config.keys, "a", "b")
     write_log(config.server("a").data)
     return config
 
@@ -75,7 +75,7 @@ def log(config: ClusterConfig) -> Iterator[LmdbLog]:
 
 @pytest.fixture
 def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
-    """Those of server a, after its first 20 events."""
+    """The snapshot files of server a, with a snapshot after 20 events."""
     keys = SigningKeys(config.keys, "a")
     files, state = SnapshotFiles(config.server("a").data, keys.of("a")), Fold([Ledger()])
     catch_up(state, log, 20)
@@ -83,7 +83,7 @@ def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
     return files
 
 
-def test_snapshots_are_written_by_a_process_once_there_is_enough_new(config: ClusterConfig, log: LmdbLog) -> None:
+def test_snapshot_is_written_by_a_subprocess_after_enough_new_events(config: ClusterConfig, log: LmdbLog) -> None:
     snapshots = snapshots_of(config)
     snapshots.on_turn(EVENTS - 1)
     assert snapshots._process is None
@@ -102,7 +102,7 @@ def test_snapshots_are_written_by_a_process_once_there_is_enough_new(config: Clu
     assert process.returncode is not None
 
 
-def test_a_server_with_a_new_key_has_snapshots_written_at_once(config: ClusterConfig, log: LmdbLog) -> None:
+def test_snapshot_is_written_at_once_after_a_key_rotation(config: ClusterConfig, log: LmdbLog) -> None:
     keys = SigningKeys(config.keys, "a")
     snapshots = SnapshotManager(config, config.server("a"), APPLICATION, keys)
     rotate_keys(config.keys, principals.server("a"), keep_old=False)
@@ -113,28 +113,28 @@ def test_a_server_with_a_new_key_has_snapshots_written_at_once(config: ClusterCo
     assert snapshots.state(log).seq == CREDITS - 1
 
 
-def test_a_damaged_snapshot_never_gives_another_state(log: LmdbLog, files: SnapshotFiles) -> None:
+def test_damaged_snapshot_is_rejected_or_restores_the_same_state(log: LmdbLog, files: SnapshotFiles) -> None:
     path = files.path(Fold([Ledger()]))
-    whole, chance = path.read_bytes(), random.Random(1)
+    intact, rng = path.read_bytes(), random.Random(1)
     expected = Fold([Ledger()])
     files.restore(expected, log)
     for public_keys in (files.public_keys, ()):
-        refused = 0
+        rejected_count = 0
         for _ in range(500):
-            damaged = bytearray(whole)
-            if chance.random() < 0.2:
-                del damaged[chance.randrange(len(whole)) :]
+            damaged = bytearray(intact)
+            if rng.random() < 0.2:
+                del damaged[rng.randrange(len(intact)) :]
             else:
-                damaged[chance.randrange(len(whole))] ^= 1 << chance.randrange(8)
+                damaged[rng.randrange(len(intact))] ^= 1 << rng.randrange(8)
             path.write_bytes(damaged)
             state = Fold([Ledger()])
             try:
                 files._replace(public_keys=public_keys).restore(state, log)
             except SnapshotUnusable:
-                refused += 1
+                rejected_count += 1
             else:
                 assert (state.seq, state.to_plain()) == (expected.seq, expected.to_plain())
-        assert refused > 300
+        assert rejected_count > 300
 
 
 @pytest.mark.parametrize(
@@ -152,14 +152,14 @@ def test_only_a_snapshot_of_this_log_and_server_is_used(
         files.path(state).unlink()
     elif change == "other log":
         write_log(tmp_path / "other", amount=2)
-        with closing(LmdbLog.open(tmp_path / "other", readonly=True)) as other:
-            catch_up(state, other, 20)
-            files.write(state, other, seed)
+        with closing(LmdbLog.open(tmp_path / "other", readonly=True)) as other_log:
+            catch_up(state, other_log, 20)
+            files.write(state, other_log, seed)
     else:
-        written = Fold([OtherLedger() if change == "other layout" else Ledger()])
-        catch_up(written, log, 20)
+        written_state = Fold([OtherLedger() if change == "other layout" else Ledger()])
+        catch_up(written_state, log, 20)
         seeds = {"unsigned": None, "signed by b": SigningKeys(config.keys, "b").seed}
-        files.write(written, log, seeds.get(change, seed))
+        files.write(written_state, log, seeds.get(change, seed))
     with pytest.raises(SnapshotUnusable, match=why):
         files.restore(Fold([Ledger()]), log)
     assert snapshots_of(config).state(log).seq == 0
@@ -181,9 +181,9 @@ def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: Clust
     files, state = SnapshotFiles(config.server("a").data, ()), Fold([ForgetfulLedger()])
     job = pickle.dumps(SnapshotJob(files, [state], None, os.getpid()))
     command = sys.executable, "-m", "nodes.replication.snapshots.writer_process"
-    done = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
-    assert done.returncode == 1
-    assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in done.stderr.decode()
+    process = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
+    assert process.returncode == 1
+    assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in process.stderr.decode()
     assert not files.path(state).exists()
 
 

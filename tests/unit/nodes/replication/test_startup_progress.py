@@ -1,4 +1,4 @@
-"""A server that reads a long log says how far it is, for whoever started it."""
+"""A server logs its progress while it reads a long log at startup."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from nodes.replication.datadir import open_log
 from tests.contract.chains import chain
 
 BATCHES = 40_000
-"""Reading them takes so much longer than `HEARD_EVERY_MS` below that it is heard on the way."""
+"""Enough that reading takes much longer than the progress interval set below."""
 
 
-def test_a_server_says_how_far_it_has_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_server_logs_its_progress_while_reading_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.verify.HEARD_EVERY_MS", 10)
     config = one_host(tmp_path, cluster_id="campus", faculties=0)
-    own = config.server("a")
-    log = LmdbLog.create(own.data, NodeIdentity(config.cluster_id, own.name, "a1"))
+    server = config.server("a")
+    log = LmdbLog.create(server.data, NodeIdentity(config.cluster_id, server.name, "a1"))
     log.write(LogWrite(chain(BATCHES, events=1)))
     log.close()
     with capture_logs() as lines:
-        open_log(config, own).close()
-    said = [line["seq"] for line in lines if line["event"] == READING]
-    assert said and said == sorted(said) and 0 < said[-1] <= BATCHES
+        open_log(config, server).close()
+    logged_seqs = [line["seq"] for line in lines if line["event"] == READING]
+    assert logged_seqs and logged_seqs == sorted(logged_seqs) and 0 < logged_seqs[-1] <= BATCHES

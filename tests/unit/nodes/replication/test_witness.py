@@ -1,4 +1,4 @@
-"""The witness process around its core."""
+"""The witness process's I/O shell."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ from nodes.transport.curve import OPEN
 from ops.lab.scratch_directory import free_base_port
 
 
-def test_a_register_is_durable_before_a_restarted_witness_speaks_of_it(
+def test_restarted_witness_saves_its_register_again_before_serving(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A crash between renaming the file and flushing its directory leaves what a power cut may take back."""
+    """After a crash between the rename and the directory flush, a power cut could still undo the last save."""
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
     initialise(config)
     path = register_path(config.witness.data)
-    stored = witness_state_file.load(path)
-    saved: list[tuple[Path, bytes]] = []
-    monkeypatch.setattr(witness_state_file, "save", lambda path, record: saved.append((path, record)))
+    stored_record = witness_state_file.load(path)
+    saves: list[tuple[Path, bytes]] = []
+    monkeypatch.setattr(witness_state_file, "save", lambda path, record: saves.append((path, record)))
     loop, context = Loop(), sockets.context()
     shell = WitnessProcess(config, loop, context, Authenticator(OPEN, loop, context, NODES_ALONE))
-    assert saved == [(path, stored)]
+    assert saves == [(path, stored_record)]
     shell.close()
     loop.close()
     context.term()

@@ -1,4 +1,4 @@
-"""The file of raw timings: what was added is read again, the newest are kept, a bad disk costs timings and no more."""
+"""The file of raw latency samples: round trips, rotation, and disk failures, which lose only samples."""
 
 from __future__ import annotations
 
@@ -21,22 +21,22 @@ def add(writer: LatencyFileWriter, us: int, transaction_id: str = T1) -> None:
     writer.add([("ack_res", "lbb", "ACCEPTED", 3, 17, transaction_id, 1_000 + us, us)])
 
 
-def written(directory: Path, *us: int, file_bytes: int = latency_file.FILE_BYTES) -> None:
+def write_samples(directory: Path, *us: int, file_bytes: int = latency_file.FILE_BYTES) -> None:
     writer = LatencyFileWriter(directory, file_bytes)
-    for one in us:
-        add(writer, one)
+    for duration_us in us:
+        add(writer, duration_us)
     writer.close()
     assert writer.lost == 0
 
 
 def read(directory: Path) -> list[LatencySample]:
-    found = read_timings(directory)
-    assert found is not None
-    return list(found.timings)
+    contents = read_timings(directory)
+    assert contents is not None
+    return list(contents.timings)
 
 
 @pytest.mark.parametrize("transaction_id", [T1, T1.upper(), "registrar's own id", "facultad de ingeniería " * 8])
-def test_what_was_added_is_read_again(tmp_path: Path, transaction_id: str) -> None:
+def test_samples_are_read_back_unchanged(tmp_path: Path, transaction_id: str) -> None:
     writer = LatencyFileWriter(tmp_path)
     sol_prop = ("sol_prop", "async", "", 3, 0, transaction_id, 1_250, 250)
     program = ("program", "lbb", "INVALID", (1 << 31) - 1, 17, transaction_id, 10_001_000, 10_000_000, "CONFLICT")
@@ -52,66 +52,66 @@ def test_what_was_added_is_read_again(tmp_path: Path, transaction_id: str) -> No
     ]
 
 
-def test_the_newest_are_kept_and_numbers_go_on_in_the_next_life(tmp_path: Path) -> None:
-    written(tmp_path, 0, 1, file_bytes=64)
+def test_rotation_keeps_the_newest_samples_and_numbering_survives_restarts(tmp_path: Path) -> None:
+    write_samples(tmp_path, 0, 1, file_bytes=64)
     since_us = read_timings(tmp_path).since_us  # type: ignore[union-attr]
-    written(tmp_path, 2, file_bytes=64)
-    assert [(one.number, one.us) for one in read(tmp_path)] == [(1, 0), (2, 1), (3, 2)]
+    write_samples(tmp_path, 2, file_bytes=64)
+    assert [(sample.number, sample.us) for sample in read(tmp_path)] == [(1, 0), (2, 1), (3, 2)]
     for us in range(3, 10):
-        written(tmp_path, us, file_bytes=64)
-        assert [(one.number, one.us) for one in read(tmp_path)][-2:] == [(us, us - 1), (us + 1, us)]
-        assert len(read(tmp_path)) <= 4, "the older of both files goes when the newer is full"
+        write_samples(tmp_path, us, file_bytes=64)
+        assert [(sample.number, sample.us) for sample in read(tmp_path)][-2:] == [(us, us - 1), (us + 1, us)]
+        assert len(read(tmp_path)) <= 4, "the older file is dropped when the newer is full"
     (tmp_path / FILE_NAME).unlink()
-    left = read(tmp_path)[-1].number
-    written(tmp_path, 100, file_bytes=64)
-    assert [(one.number, one.us) for one in read(tmp_path)][-1] == (left + 1, 100)
+    last_number = read(tmp_path)[-1].number
+    write_samples(tmp_path, 100, file_bytes=64)
+    assert [(sample.number, sample.us) for sample in read(tmp_path)][-1] == (last_number + 1, 100)
     assert read_timings(tmp_path).since_us == since_us  # type: ignore[union-attr]
 
 
-def test_a_file_that_becomes_the_old_one_is_not_read_twice(tmp_path: Path) -> None:
-    written(tmp_path, 1, 2)
+def test_file_read_during_rotation_yields_no_duplicates(tmp_path: Path) -> None:
+    write_samples(tmp_path, 1, 2)
     (tmp_path / OLD_NAME).write_bytes((tmp_path / FILE_NAME).read_bytes())
-    assert [one.us for one in read(tmp_path)] == [1, 2]
+    assert [sample.us for sample in read(tmp_path)] == [1, 2]
 
 
-def test_a_file_that_is_none_is_made_anew(tmp_path: Path) -> None:
+def test_file_with_unknown_content_is_recreated(tmp_path: Path) -> None:
     assert read_timings(tmp_path) is None
     (tmp_path / FILE_NAME).write_bytes(b"something else" * 100)
     assert read_timings(tmp_path) is None
-    written(tmp_path, 5)
-    assert [one.us for one in read(tmp_path)] == [5]
+    write_samples(tmp_path, 5)
+    assert [sample.us for sample in read(tmp_path)] == [5]
 
 
-@pytest.mark.parametrize("at", [-1, -30])
-def test_a_block_that_was_cut_or_altered_is_passed_over_and_written_over(tmp_path: Path, at: int) -> None:
-    written(tmp_path, 1)
-    written(tmp_path, 2)
+@pytest.mark.parametrize("offset", [-1, -30])
+def test_truncated_or_corrupted_block_is_skipped_and_overwritten(tmp_path: Path, offset: int) -> None:
+    write_samples(tmp_path, 1)
+    write_samples(tmp_path, 2)
     path = tmp_path / FILE_NAME
     content = bytearray(path.read_bytes())
-    content[at] ^= 1
+    content[offset] ^= 1
     path.write_bytes(content)
-    assert [one.us for one in read(tmp_path)] == [1]
-    path.write_bytes(content[:at])
-    assert [one.us for one in read(tmp_path)] == [1]
-    written(tmp_path, 3)
-    assert [(one.number, one.us) for one in read(tmp_path)] == [(1, 1), (2, 3)]
+    assert [sample.us for sample in read(tmp_path)] == [1]
+    path.write_bytes(content[:offset])
+    assert [sample.us for sample in read(tmp_path)] == [1]
+    write_samples(tmp_path, 3)
+    assert [(sample.number, sample.us) for sample in read(tmp_path)] == [(1, 1), (2, 3)]
 
 
-def test_more_than_may_wait_is_counted_and_lost(tmp_path: Path) -> None:
-    os.mkfifo(tmp_path / FILE_NAME)  # a disk that hangs until somebody closes the other end
+def test_samples_beyond_the_pending_limit_are_dropped_and_counted(tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / FILE_NAME)  # simulates a disk that hangs until the other end closes
     writer = LatencyFileWriter(tmp_path, pending_max=5)
     add(writer, 0)
-    other_end = opened_by_the_writer(tmp_path / FILE_NAME)
+    other_end = open_when_writer_reads(tmp_path / FILE_NAME)
     for us in range(1, 10):
         add(writer, us)
     assert writer.lost == 4
     os.close(other_end)
     writer.close()
-    assert [one.us for one in read(tmp_path)] == [0, 1, 2, 3, 4, 5]
+    assert [sample.us for sample in read(tmp_path)] == [0, 1, 2, 3, 4, 5]
 
 
-def opened_by_the_writer(path: Path) -> int:
-    """The end of a FIFO that the writer reads, once it does (pytest's own time limit ends a wait in vain)."""
+def open_when_writer_reads(path: Path) -> int:
+    """Open the FIFO for writing once the latency writer has opened it. pytest's timeout limits the wait."""
     while True:
         try:
             return os.open(path, os.O_WRONLY | os.O_NONBLOCK)
@@ -121,23 +121,23 @@ def opened_by_the_writer(path: Path) -> int:
             os.sched_yield()
 
 
-def test_a_disk_that_refuses_costs_timings_and_nothing_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuses = [True]
+def test_failed_write_loses_only_its_own_samples(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    is_full = [True]
 
-    class Full(FileIO):
+    class FullDiskFile(FileIO):
         def write(self, data: Any) -> int:
-            if refuses[0]:
-                super().write(data[:-1])  # as a disk does that has little room left
+            if is_full[0]:
+                super().write(data[:-1])  # a partial write, as on a nearly full disk
                 raise OSError(errno.ENOSPC, "no space")
             return super().write(data)
 
-    monkeypatch.setattr(latency_file, "FileIO", Full)
+    monkeypatch.setattr(latency_file, "FileIO", FullDiskFile)
     writer = LatencyFileWriter(tmp_path)
     add(writer, 1)
     while writer.lost == 0:
         os.sched_yield()
-    refuses[0] = False
+    is_full[0] = False
     add(writer, 2)
     writer.close()
     assert writer.lost == 1
-    assert [one.us for one in read(tmp_path)] == [2]
+    assert [sample.us for sample in read(tmp_path)] == [2]

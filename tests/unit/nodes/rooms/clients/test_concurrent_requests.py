@@ -1,4 +1,4 @@
-"""A crowd of programs: everybody is told, so many at once, and what is not definite is asked again with its id."""
+"""Many concurrent programs: each gets a result, concurrency is limited, and indefinite results are retried."""
 
 from __future__ import annotations
 
@@ -23,61 +23,63 @@ from nodes.transport.sockets import Context
 from projections.rooms.history.latency import FinalReply
 
 Answer = Callable[[str, int], Res | None]
-"""What a scripted faculty says to a transaction's n-th request; None: nothing."""
+"""Returns a scripted faculty's reply to a transaction's n-th request, or None for no reply."""
 
 
-def crowd(
+def run_programs(
     directory: Path, answer: Answer, programs: int, in_flight_max: int, answer_ms: int
-) -> tuple[list[FinalReply], _Script]:
+) -> tuple[list[FinalReply], _ScriptedFaculty]:
     """Return the outcomes of the programs of one scripted faculty, and that faculty."""
     context = sockets.context()
     router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
     config = one_host(directory, cluster_id="c", faculties=1)
     timing = replace(config.timing, answer_ms=answer_ms, retry_ms=answer_ms // 2)
     faculty = replace(config.faculties[0], endpoint=sockets.bound_endpoint(router))
-    script = _Script(router, answer)
-    thread = Thread(target=script.run)
+    scripted_faculty = _ScriptedFaculty(router, answer)
+    thread = Thread(target=scripted_faculty.run)
     thread.start()
-    wishes = [RequestToSend(faculty, ProgramRequest(f"Programa {n}", 7, 2, "t", f"id-{n}")) for n in range(programs)]
+    requests = [RequestToSend(faculty, ProgramRequest(f"Programa {n}", 7, 2, "t", f"id-{n}")) for n in range(programs)]
     try:
-        told = _run(replace(config, timing=timing), wishes, in_flight_max, context)
+        replies = _run(replace(config, timing=timing), requests, in_flight_max, context)
     finally:
-        script.is_over = True
+        scripted_faculty.is_stopped = True
         thread.join()
         router.close()
         context.term()
-    return told, script
+    return replies, scripted_faculty
 
 
-def _run(config: ClusterConfig, wishes: list[RequestToSend], in_flight_max: int, context: Context) -> list[FinalReply]:
-    seen: list[FinalReply] = []
-    told = run_crowd(config, wishes, in_flight_max, context, lambda _: OPEN, seen.append)
-    assert seen == told
-    return told
+def _run(
+    config: ClusterConfig, requests: list[RequestToSend], in_flight_max: int, context: Context
+) -> list[FinalReply]:
+    reported_replies: list[FinalReply] = []
+    replies = run_crowd(config, requests, in_flight_max, context, lambda _: OPEN, reported_replies.append)
+    assert reported_replies == replies
+    return replies
 
 
-class _Script:
-    """Answers whatever is there once nothing more comes."""
+class _ScriptedFaculty:
+    """Collects requests until none arrives for 50 ms, then answers them all."""
 
     def __init__(self, router: sockets.Socket, answer: Answer) -> None:
         self._router = router
         self._answer = answer
         self.at_once_max = 0
         self.connections: set[bytes] = set()
-        self.is_over = False
+        self.is_stopped = False
 
     def run(self) -> None:
-        asked: Counter[str] = Counter()
+        attempt_counts: Counter[str] = Counter()
         waiting: list[tuple[bytes, Res]] = []
-        while not self.is_over:
+        while not self.is_stopped:
             if self._router.poll(50):
                 route, _, payload = self._router.recv_multipart(zmq.NOBLOCK)
                 self.connections.add(route)
                 request, _ = wire.decode_program_request(payload)
                 assert isinstance(request, ProgramRequest)
                 assert request.transaction_id is not None
-                asked[request.transaction_id] += 1
-                res = self._answer(request.transaction_id, asked[request.transaction_id])
+                attempt_counts[request.transaction_id] += 1
+                res = self._answer(request.transaction_id, attempt_counts[request.transaction_id])
                 waiting += [(route, res)] if res else []
                 self.at_once_max = max(self.at_once_max, len(waiting))
                 continue
@@ -86,39 +88,39 @@ class _Script:
             waiting.clear()
 
 
-def test_everybody_is_told_and_no_more_ask_at_once_than_may(tmp_path: Path) -> None:
-    told, faculty = crowd(tmp_path, lambda tx, n: Res(tx, "DENIED", "NOT_ENOUGH_ROOMS"), 10, 4, 1_000)
-    assert sorted(one.program for one in told) == [f"Programa {n}" for n in range(10)]
-    assert {(one.status, one.code, one.pattern, one.attempts) for one in told} == {
+def test_every_program_gets_a_result_within_the_concurrency_limit(tmp_path: Path) -> None:
+    replies, faculty = run_programs(tmp_path, lambda tx, n: Res(tx, "DENIED", "NOT_ENOUGH_ROOMS"), 10, 4, 1_000)
+    assert sorted(reply.program for reply in replies) == [f"Programa {n}" for n in range(10)]
+    assert {(reply.status, reply.code, reply.pattern, reply.attempts) for reply in replies} == {
         ("DENIED", "NOT_ENOUGH_ROOMS", "async", 1)
     }
-    assert all(one.us > 0 and one.transaction_id == f"id-{one.program.split()[1]}" for one in told)
+    assert all(reply.us > 0 and reply.transaction_id == f"id-{reply.program.split()[1]}" for reply in replies)
     assert faculty.at_once_max == 4
 
 
 @pytest.mark.parametrize("status", ["UNAVAILABLE", "UNKNOWN"])
-def test_what_is_not_definite_is_asked_again_with_its_id(tmp_path: Path, status: str) -> None:
-    told, _ = crowd(tmp_path, lambda tx, n: Res(tx, status if n == 1 else "CANCELED"), 2, 2, 1_000)
-    assert [(one.status, one.attempts) for one in told] == [("CANCELED", 2)] * 2
-    told, _ = crowd(tmp_path, lambda tx, n: Res(tx, status), 1, 1, 1_000)
-    assert [(one.status, one.attempts) for one in told] == [(status, ASKS_MAX)]
+def test_indefinite_result_is_retried_with_the_same_transaction_id(tmp_path: Path, status: str) -> None:
+    replies, _ = run_programs(tmp_path, lambda tx, n: Res(tx, status if n == 1 else "CANCELED"), 2, 2, 1_000)
+    assert [(reply.status, reply.attempts) for reply in replies] == [("CANCELED", 2)] * 2
+    replies, _ = run_programs(tmp_path, lambda tx, n: Res(tx, status), 1, 1, 1_000)
+    assert [(reply.status, reply.attempts) for reply in replies] == [(status, ASKS_MAX)]
 
 
 def test_an_unanswered_request_is_resent_without_a_new_handshake(tmp_path: Path) -> None:
-    told, faculty = crowd(tmp_path, lambda tx, n: Res(tx, "DENIED") if n > 1 else None, 1, 1, 100)
-    assert [(one.status, one.attempts > 1) for one in told] == [("DENIED", True)]
+    replies, faculty = run_programs(tmp_path, lambda tx, n: Res(tx, "DENIED") if n > 1 else None, 1, 1, 100)
+    assert [(reply.status, reply.attempts > 1) for reply in replies] == [("DENIED", True)]
     assert len(faculty.connections) == 1
 
 
 def test_a_refusal_after_an_unknown_outcome_is_reported_as_unknown(tmp_path: Path) -> None:
-    told, _ = crowd(tmp_path, lambda tx, n: Res(tx, "UNKNOWN" if n == 1 else "UNAVAILABLE"), 1, 1, 1_000)
-    assert [one.status for one in told] == ["UNKNOWN"]
+    replies, _ = run_programs(tmp_path, lambda tx, n: Res(tx, "UNKNOWN" if n == 1 else "UNAVAILABLE"), 1, 1, 1_000)
+    assert [reply.status for reply in replies] == ["UNKNOWN"]
 
 
 @pytest.mark.parametrize("code", ["LIMIT_REACHED", "FAILED"])
 def test_a_final_refusal_is_not_retried(tmp_path: Path, code: str) -> None:
-    told, _ = crowd(tmp_path, lambda tx, n: Res(tx, "UNAVAILABLE", code), 1, 1, 1_000)
-    assert [(one.code, one.attempts) for one in told] == [(code, 1)]
+    replies, _ = run_programs(tmp_path, lambda tx, n: Res(tx, "UNAVAILABLE", code), 1, 1, 1_000)
+    assert [(reply.code, reply.attempts) for reply in replies] == [(code, 1)]
 
 
 def test_a_request_lost_in_a_faculty_restart_is_resent(tmp_path: Path) -> None:
@@ -127,10 +129,12 @@ def test_a_request_lost_in_a_faculty_restart_is_resent(tmp_path: Path) -> None:
     with sockets.context() as context, ThreadPoolExecutor() as pool:
         with sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) as router:
             faculty = replace(config.faculties[0], endpoint=sockets.bound_endpoint(router))
-            told = pool.submit(_run, config, [RequestToSend(faculty, ProgramRequest("P", 7, 2, "t", "id"))], 1, context)
+            future = pool.submit(
+                _run, config, [RequestToSend(faculty, ProgramRequest("P", 7, 2, "t", "id"))], 1, context
+            )
             assert router.poll(60_000)
         with sockets.request_router(context, faculty.endpoint, OPEN) as router:
             assert router.poll(60_000)
             route, *_ = router.recv_multipart()
             router.send_multipart((route, b"", wire.encode(Res("id", "DENIED"), Encoding.MSGPACK)))
-            assert [one.status for one in told.result()] == ["DENIED"]
+            assert [reply.status for reply in future.result()] == ["DENIED"]

@@ -1,4 +1,4 @@
-"""Who asks is interrupted while he waits, never while he makes a connection or ends one."""
+"""A client is interrupted only while it waits, never while it opens or closes a connection."""
 
 from __future__ import annotations
 
@@ -18,61 +18,68 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import Context, Socket
 
-NOBODY = "tcp://127.0.0.1:9"
+CLOSED_ENDPOINT = "tcp://127.0.0.1:9"
 LONG_US = 60_000_000
 
 
 def ask_a_faculty(context: Context) -> None:
     request = ProgramRequest("Física", 7, 2)
-    ask(principals.faculty(1), NOBODY, request, AdaptiveTimeout(LONG_US, LONG_US), context=context, security=OPEN)
+    ask(
+        principals.faculty(1),
+        CLOSED_ENDPOINT,
+        request,
+        AdaptiveTimeout(LONG_US, LONG_US),
+        context=context,
+        security=OPEN,
+    )
 
 
 def ask_a_server(context: Context) -> None:
-    ask_servers({"a": NOBODY}, ReleaseRequest("t1", 3, "gotera"), LONG_US, context=context, security=OPEN)
+    ask_servers({"a": CLOSED_ENDPOINT}, ReleaseRequest("t1", 3, "gotera"), LONG_US, context=context, security=OPEN)
 
 
 @pytest.fixture(params=SIGNALS)
-def number(request: pytest.FixtureRequest) -> Iterator[signal.Signals]:
-    """A signal that interrupts whoever gets it."""
-    before = signal.signal(request.param, signal.default_int_handler)
+def signal_number(request: pytest.FixtureRequest) -> Iterator[signal.Signals]:
+    """A signal whose handler raises KeyboardInterrupt."""
+    old_handler = signal.signal(request.param, signal.default_int_handler)
     yield request.param
-    signal.signal(request.param, before)
+    signal.signal(request.param, old_handler)
 
 
-@pytest.mark.parametrize("asks", [ask_a_faculty, ask_a_server])
-@pytest.mark.parametrize("half_way", ["made", "ended"])
-def test_an_interrupt_comes_once_what_was_begun_with_a_connection_is_done(
-    asks: Callable[[Context], None], half_way: str, number: signal.Signals, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("send_request", [ask_a_faculty, ask_a_server])
+@pytest.mark.parametrize("phase", ["opened", "closed"])
+def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
+    send_request: Callable[[Context], None], phase: str, signal_number: signal.Signals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    done: list[str] = []
-    make, end = sockets.watched_req, zmq.Socket.close
+    steps: list[str] = []
+    real_open, real_close = sockets.watched_req, zmq.Socket.close
 
-    def made(*args: Any) -> Any:
-        signal.raise_signal(number)
-        connection = make(*args)
-        done.append("made")
+    def interrupted_open(*args: Any) -> Any:
+        signal.raise_signal(signal_number)
+        connection = real_open(*args)
+        steps.append("opened")
         return connection
 
-    def ended(self: Socket, *args: Any) -> None:
-        if half_way == "ended":
-            signal.raise_signal(number)
-        end(self, *args)
-        done.append("ended")
+    def interrupted_close(self: Socket, *args: Any) -> None:
+        if phase == "closed":
+            signal.raise_signal(signal_number)
+        real_close(self, *args)
+        steps.append("closed")
 
-    monkeypatch.setattr(sockets, "watched_req", made)
-    monkeypatch.setattr(zmq.Socket, "close", ended)
+    monkeypatch.setattr(sockets, "watched_req", interrupted_open)
+    monkeypatch.setattr(zmq.Socket, "close", interrupted_close)
     context = sockets.context()
     with pytest.raises(KeyboardInterrupt), only_while_waiting():
-        asks(context)
+        send_request(context)
     context.term()
-    assert done == ["made", "ended", "ended"]  # the socket's, and that of its monitor
+    assert steps == ["opened", "closed", "closed"]  # the socket and its monitor
 
 
-def test_what_a_thread_took_before_it_takes_again(number: signal.Signals) -> None:
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+def test_signal_mask_is_restored_after_the_block(signal_number: signal.Signals) -> None:
+    old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
     with only_while_waiting():
-        assert number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
+        assert signal_number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
         with pytest.raises(KeyboardInterrupt), interruptible():
-            signal.raise_signal(number)
-        assert number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
-    assert signal.pthread_sigmask(signal.SIG_BLOCK, ()) == before
+            signal.raise_signal(signal_number)
+        assert signal_number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    assert signal.pthread_sigmask(signal.SIG_BLOCK, ()) == old_mask

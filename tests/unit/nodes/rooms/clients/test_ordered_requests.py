@@ -1,4 +1,4 @@
-"""Requests in their order: on one connection, so many under way, and nothing new before what has no definite answer."""
+"""Requests are sent in order on one connection, within a concurrency limit, and retries precede new requests."""
 
 from __future__ import annotations
 
@@ -24,97 +24,98 @@ from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
 
 Answer = Callable[[str, int], Res | None]
-"""What the faculty says to a transaction's n-th request; None: nothing."""
+"""Returns the faculty's reply to a transaction's n-th request, or None for no reply."""
 
 
 class Faculty:
-    """Answers once nothing more comes, the last one first. `asked` has what came, `at_once` how many came together."""
+    """Collects requests until none arrives for 50 ms, then answers them in reverse order."""
 
     def __init__(self, answer: Answer) -> None:
         self.context = sockets.context()
         self._router = sockets.request_router(self.context, "tcp://127.0.0.1:*", OPEN)
         self.endpoint = sockets.bound_endpoint(self._router)
         self._answer = answer
-        self._is_over = False
-        self.asked: list[str] = []
-        self.at_once: list[int] = []
+        self._is_stopped = False
+        self.received_ids: list[str] = []
+        self.batch_sizes: list[int] = []
         self._thread = Thread(target=self._run)
         self._thread.start()
 
     def _run(self) -> None:
         counts: Counter[str] = Counter()
         waiting: list[tuple[bytes, Res | None]] = []
-        while not self._is_over:
+        while not self._is_stopped:
             if self._router.poll(50):
                 route, _, payload = self._router.recv_multipart(zmq.NOBLOCK)
                 request, _ = wire.decode_program_request(payload)
                 assert isinstance(request, ProgramRequest)
                 assert request.transaction_id is not None
                 counts[request.transaction_id] += 1
-                self.asked.append(request.transaction_id)
+                self.received_ids.append(request.transaction_id)
                 waiting.append((route, self._answer(request.transaction_id, counts[request.transaction_id])))
             elif waiting:
-                self.at_once.append(len(waiting))
+                self.batch_sizes.append(len(waiting))
                 for route, res in reversed(waiting):
                     if res is not None:
                         self._router.send_multipart((route, b"", wire.encode(res, Encoding.MSGPACK)))
                 waiting.clear()
 
     def close(self) -> None:
-        self._is_over = True
+        self._is_stopped = True
         self._thread.join()
         self._router.close()
         self.context.term()
 
 
-def sent(
+def send_requests(
     directory: Path, answer: Answer, requests: int, at_once_max: int, last: str = "", answer_ms: int = 10_000
 ) -> tuple[Faculty, dict[str, str]]:
-    """What a faculty was asked, and the status of each result. No more is sent after the result of `last`."""
+    """Send requests, stopping after the result of `last`. Returns the faculty and the status of each result."""
     faculty = Faculty(answer)
-    there = replace(one_host(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint)
-    wishes = [RequestToSend(there, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)]
+    faculty_config = replace(one_host(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint)
+    to_send = [
+        RequestToSend(faculty_config, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)
+    ]
     results: dict[str, str] = {}
 
     def on_result(faculty_id: int, res: Res) -> bool:
-        assert (faculty_id, res.transaction_id in results) == (there.id, False)
+        assert (faculty_id, res.transaction_id in results) == (faculty_config.id, False)
         results[res.transaction_id] = res.status
         return last not in results
 
     try:
-        ask_in_order(wishes, answer_ms, faculty.context, lambda _: OPEN, lambda _: at_once_max, on_result)
+        ask_in_order(to_send, answer_ms, faculty.context, lambda _: OPEN, lambda _: at_once_max, on_result)
     finally:
         faculty.close()
     return faculty, results
 
 
 def denied(transaction_id: str, _: int) -> Res:
-    """The usual answer here."""
     return Res(transaction_id, "DENIED")
 
 
-def test_all_are_sent_in_their_order_and_no_more_at_once_than_may(tmp_path: Path) -> None:
-    faculty, results = sent(tmp_path, denied, 10, 4)
-    assert faculty.asked == [f"{number}" for number in range(10)]
-    assert max(faculty.at_once) == 4
-    assert results == dict.fromkeys(faculty.asked, "DENIED")
+def test_requests_are_sent_in_order_within_the_concurrency_limit(tmp_path: Path) -> None:
+    faculty, results = send_requests(tmp_path, denied, 10, 4)
+    assert faculty.received_ids == [f"{number}" for number in range(10)]
+    assert max(faculty.batch_sizes) == 4
+    assert results == dict.fromkeys(faculty.received_ids, "DENIED")
 
 
-def test_what_has_no_definite_answer_is_asked_again_before_anything_new(tmp_path: Path) -> None:
+def test_indefinite_results_are_retried_before_new_requests(tmp_path: Path) -> None:
     def refuse_at_first(transaction_id: str, count: int) -> Res:
         return Res(transaction_id, "UNAVAILABLE" if transaction_id in "0123" and count == 1 else "DENIED")
 
-    faculty, results = sent(tmp_path, refuse_at_first, 6, 4)
-    assert faculty.asked == ["0", "1", "2", "3"] * 2 + ["4", "5"]
+    faculty, results = send_requests(tmp_path, refuse_at_first, 6, 4)
+    assert faculty.received_ids == ["0", "1", "2", "3"] * 2 + ["4", "5"]
     assert set(results.values()) == {"DENIED"}
-    faculty, results = sent(tmp_path, lambda one, _: Res(one, "UNKNOWN"), 1, 4)
-    assert (faculty.asked, results) == (["0"] * ASKS_MAX, {"0": "UNKNOWN"})
+    faculty, results = send_requests(tmp_path, lambda transaction_id, _: Res(transaction_id, "UNKNOWN"), 1, 4)
+    assert (faculty.received_ids, results) == (["0"] * ASKS_MAX, {"0": "UNKNOWN"})
 
 
-def test_after_a_result_that_ends_it_nothing_more_is_sent(tmp_path: Path) -> None:
-    faculty, results = sent(tmp_path, denied, 10, 4, last="3")
-    assert faculty.asked == ["0", "1", "2", "3"]
-    assert sorted(results) == faculty.asked, "those under way are waited for"
+def test_no_new_request_is_sent_after_the_callback_returns_false(tmp_path: Path) -> None:
+    faculty, results = send_requests(tmp_path, denied, 10, 4, last="3")
+    assert faculty.received_ids == ["0", "1", "2", "3"]
+    assert sorted(results) == faculty.received_ids, "requests in flight must finish"
 
 
 def test_lost_requests_are_sent_again_in_their_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -123,9 +124,9 @@ def test_lost_requests_are_sent_again_in_their_order(tmp_path: Path, monkeypatch
     def lose_the_first(transaction_id: str, count: int) -> Res | None:
         return Res(transaction_id, "UNAVAILABLE" if transaction_id == "2" else "DENIED") if count > 1 else None
 
-    faculty, results = sent(tmp_path, lose_the_first, 3, 3)
-    assert faculty.asked[:6] == ["0", "1", "2"] * 2
-    assert results == {"0": "DENIED", "1": "DENIED", "2": "UNKNOWN"}, "it may have been done when it was sent first"
+    faculty, results = send_requests(tmp_path, lose_the_first, 3, 3)
+    assert faculty.received_ids[:6] == ["0", "1", "2"] * 2
+    assert results == {"0": "DENIED", "1": "DENIED", "2": "UNKNOWN"}, "the first attempt may have been executed"
 
 
 @pytest.mark.parametrize("second_id", [1, 2])

@@ -1,4 +1,4 @@
-"""A program's time limit, its random requests, and what it does when nobody answers (A3)."""
+"""The program client: adaptive timeouts, random requests, and retries when the faculty does not answer (A3)."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
-from tests.unit.transport.guarded_listener import GuardedDoor
+from tests.unit.transport.guarded_listener import GuardedListener
 
 FACULTY = principals.faculty(1)
 PROGRAM = principals.program(1)
@@ -44,111 +44,116 @@ LONG_US = 120_000_000
 
 @pytest.fixture
 def context() -> Iterator[Context]:
-    made = sockets.context()
-    yield made
-    made.term()
+    zmq_context = sockets.context()
+    yield zmq_context
+    zmq_context.term()
 
 
-def test_the_time_limit_follows_what_is_measured_within_its_bounds() -> None:
-    limit = AdaptiveTimeout(min_us=1_000, max_us=100_000)
-    assert limit.us == 100_000
-    limit.observe(10_000)
-    assert limit.us == 10_000 + 4 * 5_000
+def test_timeout_adapts_to_measured_latency_within_its_bounds() -> None:
+    timeout = AdaptiveTimeout(min_us=1_000, max_us=100_000)
+    assert timeout.us == 100_000
+    timeout.observe(10_000)
+    assert timeout.us == 10_000 + 4 * 5_000
     for _ in range(100):
-        limit.observe(10_000)
-    assert 10_000 <= limit.us < 10_100
-    limit.observe(20_000)
-    assert limit.us > 15_000
+        timeout.observe(10_000)
+    assert 10_000 <= timeout.us < 10_100
+    timeout.observe(20_000)
+    assert timeout.us > 15_000
     for _ in range(100):
-        limit.observe(10)
-    assert limit.us == 1_000
+        timeout.observe(10)
+    assert timeout.us == 1_000
     for _ in range(100):
-        limit.observe(10**6)
-    assert limit.us == 100_000
-    limit.observe(10)
-    limit.missed()
-    assert limit.us == 100_000
+        timeout.observe(10**6)
+    assert timeout.us == 100_000
+    timeout.observe(10)
+    timeout.missed()
+    assert timeout.us == 100_000
 
 
 @pytest.mark.parametrize("bounds", [(0, 1), (2, 1), (-1, 5)])
-def test_a_time_limit_without_sense_is_refused(bounds: tuple[int, int]) -> None:
+def test_invalid_timeout_bounds_are_refused(bounds: tuple[int, int]) -> None:
     with pytest.raises(ValueError, match="min_us"):
         AdaptiveTimeout(*bounds)
 
 
-def test_a_random_request_stays_in_its_ranges_and_reaches_their_ends() -> None:
+def test_random_requests_cover_exactly_their_ranges() -> None:
     random = Random(1)
-    drawn = [draw_request(random, "Sistemas", "2025-2") for _ in range(500)]
-    assert {request.classrooms for request in drawn} == {7, 8, 9, 10}
-    assert {request.labs for request in drawn} == {2, 3, 4}
+    requests = [draw_request(random, "Sistemas", "2025-2") for _ in range(500)]
+    assert {request.classrooms for request in requests} == {7, 8, 9, 10}
+    assert {request.labs for request in requests} == {2, 3, 4}
     assert draw_request(Random(7), "a") == draw_request(Random(7), "a")
 
 
-def test_a_program_that_nobody_answers_says_how_to_ask_again(context: Context) -> None:
-    silent = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    limit = AdaptiveTimeout(min_us=1, max_us=1_000_000)
-    limit.observe(200_000)
-    assert limit.us < 1_000_000
+def test_unanswered_request_returns_instructions_for_retrying(context: Context) -> None:
+    silent_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    timeout = AdaptiveTimeout(min_us=1, max_us=1_000_000)
+    timeout.observe(200_000)
+    assert timeout.us < 1_000_000
     reply = ask(
-        FACULTY, sockets.bound_endpoint(silent), ProgramRequest("Sistemas", 7, 2), limit, context=context, security=OPEN
+        FACULTY,
+        sockets.bound_endpoint(silent_router),
+        ProgramRequest("Sistemas", 7, 2),
+        timeout,
+        context=context,
+        security=OPEN,
     )
     assert isinstance(reply, NoAnswer)
     assert reply.attempts == ATTEMPTS_MAX
-    assert limit.us == 1_000_000
+    assert timeout.us == 1_000_000
     assert reply.transaction_id in reply.how_to_ask_again
-    silent.close()
+    silent_router.close()
 
 
-def test_a_program_keeps_the_id_it_was_given(context: Context) -> None:
-    silent = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    limit = AdaptiveTimeout(min_us=1, max_us=600_000)
+def test_request_keeps_its_given_transaction_id(context: Context) -> None:
+    silent_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    timeout = AdaptiveTimeout(min_us=1, max_us=600_000)
     reply = ask(
-        FACULTY, sockets.bound_endpoint(silent), REQUEST, limit,
+        FACULTY, sockets.bound_endpoint(silent_router), REQUEST, timeout,
         context=context, security=OPEN, encoding=Encoding.JSON,
     )  # fmt: skip
-    silent.close()
+    silent_router.close()
     assert isinstance(reply, NoAnswer)
     assert reply.transaction_id == "mine"
 
 
-def test_where_nobody_listens_a_program_does_not_wait_for_an_answer(context: Context) -> None:
-    with tcp.socket() as bound:
-        bound.bind(("127.0.0.1", 0))  # the port is taken, and nobody listens
-        endpoint = f"tcp://127.0.0.1:{bound.getsockname()[1]}"
+def test_closed_port_is_reported_without_waiting_for_the_timeout(context: Context) -> None:
+    with tcp.socket() as reserved_socket:
+        reserved_socket.bind(("127.0.0.1", 0))  # reserve the port without listening
+        endpoint = f"tcp://127.0.0.1:{reserved_socket.getsockname()[1]}"
         reply = ask(FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, LONG_US), context=context, security=OPEN)
     assert isinstance(reply, ProgramReply)
     assert (reply.res.transaction_id, reply.res.status, reply.res.code) == ("mine", "UNAVAILABLE", NOT_REACHED)
     assert f"faculty:1 at {endpoint}" in str(reply.res.reason)
-    assert reply.elapsed_us < LONG_US / 2, "nobody waited for the end"
+    assert reply.elapsed_us < LONG_US / 2, "the client must not wait for the timeout"
 
 
-def test_a_program_asks_again_at_once_if_its_faculty_ends_or_says_so(context: Context) -> None:
-    first = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    endpoint = sockets.bound_endpoint(first)
+def test_request_is_retried_at_once_after_a_disconnection_or_an_unknown_result(context: Context) -> None:
+    first_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    endpoint = sockets.bound_endpoint(first_router)
     with ThreadPoolExecutor(1) as pool:
-        asked = pool.submit(
+        future = pool.submit(
             ask, FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, LONG_US), context=context, security=OPEN
         )
-        first.poll()
-        first.close()
-        second = sockets.request_router(context, endpoint, OPEN)
+        first_router.poll()
+        first_router.close()
+        second_router = sockets.request_router(context, endpoint, OPEN)
         for res in (Res("mine", "UNKNOWN"), DENIED):
-            second.poll()
-            route, *_ = second.recv_multipart()
-            sockets.send_parts(second, route, b"", wire.encode(res, Encoding.MSGPACK))
-        reply = asked.result()
-        second.close()
+            second_router.poll()
+            route, *_ = second_router.recv_multipart()
+            sockets.send_parts(second_router, route, b"", wire.encode(res, Encoding.MSGPACK))
+        reply = future.result()
+        second_router.close()
     assert isinstance(reply, ProgramReply)
     assert (reply.res, reply.attempts) == (DENIED, 3)
-    assert reply.elapsed_us < LONG_US / ATTEMPTS_MAX, "it did not wait for an answer that could not come"
+    assert reply.elapsed_us < LONG_US / ATTEMPTS_MAX, "retries must not wait for the timeout"
 
 
-def test_a_program_whose_connection_never_stood_has_asked_nothing(context: Context) -> None:
-    """Somebody listens and never says who it is: it is waited for to the end."""
-    with tcp.create_server(("127.0.0.1", 0)) as frozen:
-        endpoint = f"tcp://127.0.0.1:{frozen.getsockname()[1]}"
-        limit = AdaptiveTimeout(1, 2 * THERE_WITHIN_US)
-        reply = ask(FACULTY, endpoint, REQUEST, limit, context=context, security=OPEN)
+def test_result_is_not_reached_if_the_handshake_never_completes(context: Context) -> None:
+    """The port accepts connections but never responds, so the client waits for the full timeout."""
+    with tcp.create_server(("127.0.0.1", 0)) as frozen_listener:
+        endpoint = f"tcp://127.0.0.1:{frozen_listener.getsockname()[1]}"
+        timeout = AdaptiveTimeout(1, 2 * THERE_WITHIN_US)
+        reply = ask(FACULTY, endpoint, REQUEST, timeout, context=context, security=OPEN)
     assert isinstance(reply, ProgramReply)
     assert (reply.res.status, reply.res.code, reply.attempts) == ("UNAVAILABLE", NOT_REACHED, ATTEMPTS_MAX)
     assert reply.elapsed_us >= 2 * THERE_WITHIN_US
@@ -161,115 +166,115 @@ DENIED = Res("mine", "DENIED", "NOT_ENOUGH_ROOMS", "full")
 UNAVAILABLE = Res("mine", "UNAVAILABLE", "BUSY", "too many")
 
 
-def answered(asking: RequestRetryState, res: Res, now_us: int = 0) -> Res | None:
-    reply = asking.on_payload(wire.encode(res, Encoding.MSGPACK), now_us)
+def deliver(retry_state: RequestRetryState, res: Res, now_us: int = 0) -> Res | None:
+    reply = retry_state.on_payload(wire.encode(res, Encoding.MSGPACK), now_us)
     return None if reply is None else reply.res
 
 
-def test_attempts_share_the_limit_and_the_payload() -> None:
-    asking = RequestRetryState(REQUEST, AdaptiveTimeout(1, 3_000), 100)
-    assert [asking.next_attempt() for _ in range(ATTEMPTS_MAX + 1)] == [1_600, 2_350, 3_100, None]
-    assert wire.decode_program_request(asking.payload) == (REQUEST, Encoding.MSGPACK)
+def test_attempts_share_one_timeout_and_one_payload() -> None:
+    retry_state = RequestRetryState(REQUEST, AdaptiveTimeout(1, 3_000), 100)
+    assert [retry_state.next_attempt() for _ in range(ATTEMPTS_MAX + 1)] == [1_600, 2_350, 3_100, None]
+    assert wire.decode_program_request(retry_state.payload) == (REQUEST, Encoding.MSGPACK)
 
 
 def test_a_request_without_an_id_gets_one_for_all_its_attempts() -> None:
-    asking = RequestRetryState(REQUEST._replace(transaction_id=None), AdaptiveTimeout(), 0)
-    request, _ = wire.decode_program_request(asking.payload)
+    retry_state = RequestRetryState(REQUEST._replace(transaction_id=None), AdaptiveTimeout(), 0)
+    request, _ = wire.decode_program_request(retry_state.payload)
     assert isinstance(request, ProgramRequest)
     assert (
         request.transaction_id
-        == asking.transaction_id
+        == retry_state.transaction_id
         != RequestRetryState(REQUEST, AdaptiveTimeout(), 0).transaction_id
     )
 
 
-def test_the_limit_learns_from_the_answer() -> None:
-    limit = AdaptiveTimeout(min_us=1, max_us=3_000)
-    asking = RequestRetryState(REQUEST, limit, 100)
-    asking.next_attempt()
-    reply = asking.on_payload(wire.encode(DENIED, Encoding.JSON), 150)
+def test_timeout_is_updated_from_the_reply_latency() -> None:
+    timeout = AdaptiveTimeout(min_us=1, max_us=3_000)
+    retry_state = RequestRetryState(REQUEST, timeout, 100)
+    retry_state.next_attempt()
+    reply = retry_state.on_payload(wire.encode(DENIED, Encoding.JSON), 150)
     assert reply is not None
-    assert (reply.res, reply.elapsed_us, reply.attempts, limit.us) == (DENIED, 50, 1, 50 + 4 * 25)
+    assert (reply.res, reply.elapsed_us, reply.attempts, timeout.us) == (DENIED, 50, 1, 50 + 4 * 25)
 
 
-def test_what_is_said_of_another_transaction_is_no_answer() -> None:
-    asking = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
-    asking.next_attempt()
-    assert answered(asking, DENIED._replace(transaction_id="another")) is None
-    assert asking.on_payload(b"", 0) is None
-    assert answered(asking, DENIED) == DENIED
+def test_reply_for_another_transaction_is_ignored() -> None:
+    retry_state = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
+    retry_state.next_attempt()
+    assert deliver(retry_state, DENIED._replace(transaction_id="another")) is None
+    assert retry_state.on_payload(b"", 0) is None
+    assert deliver(retry_state, DENIED) == DENIED
 
 
-def test_unavailable_counts_only_if_it_speaks_for_every_attempt() -> None:
-    asking = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
-    asking.next_attempt()
-    assert answered(asking, UNAVAILABLE) == UNAVAILABLE
-    asking.next_attempt()
-    in_doubt = answered(asking, UNAVAILABLE)
-    assert in_doubt is not None
-    assert (in_doubt.transaction_id, in_doubt.status, in_doubt.code) == ("mine", "UNKNOWN", None)
-    assert answered(asking, DENIED) == DENIED
+def test_unavailable_becomes_unknown_if_an_earlier_attempt_went_unanswered() -> None:
+    retry_state = RequestRetryState(REQUEST, AdaptiveTimeout(), 0)
+    retry_state.next_attempt()
+    assert deliver(retry_state, UNAVAILABLE) == UNAVAILABLE
+    retry_state.next_attempt()
+    unknown_result = deliver(retry_state, UNAVAILABLE)
+    assert unknown_result is not None
+    assert (unknown_result.transaction_id, unknown_result.status, unknown_result.code) == ("mine", "UNKNOWN", None)
+    assert deliver(retry_state, DENIED) == DENIED
 
 
-# --- a key that is not let in
+# --- refused keys
 
 
-class Faculty(GuardedDoor):
-    """The door of a faculty at its programs. `let_in` is who may come from the beginning."""
+class Faculty(GuardedListener):
+    """A faculty's listener for programs. Only the keys of the `allowed` principals are allowed at the start."""
 
-    def __init__(self, keys: Path, *let_in: Principal) -> None:
-        for one in (FACULTY, PROGRAM):
-            made = new_keys(one, "2026-01-31T12:00:00Z")
-            save_secret(keys, made)
-            if one in let_in:
-                save_allowed(keys, made.public)
+    def __init__(self, keys: Path, *allowed: Principal) -> None:
+        for owner in (FACULTY, PROGRAM):
+            key_pair = new_keys(owner, "2026-01-31T12:00:00Z")
+            save_secret(keys, key_pair)
+            if owner in allowed:
+                save_allowed(keys, key_pair.public)
         super().__init__(keys, FACULTY, PROGRAMS, [DENIED])
 
 
 @pytest.fixture
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_refusal_delay(monkeypatch: pytest.MonkeyPatch) -> None:
     """Disconnect refused keys sooner."""
     monkeypatch.setattr("nodes.transport.zap_handler.REFUSAL_DELAY_US", 100_000)
 
 
-def asked_of(endpoint: str, keys: Path, context: Context) -> ProgramReply | NoAnswer:
+def ask_with_keys(endpoint: str, keys: Path, context: Context) -> ProgramReply | NoAnswer:
     security = CurveSecurity(keys, PROGRAM, ())
     return ask(FACULTY, endpoint, REQUEST, AdaptiveTimeout(1, 60_000_000), context=context, security=security)
 
 
-@pytest.mark.usefixtures("quick")
-def test_a_key_that_is_not_let_in_is_known_to_have_asked_nothing_long_before_the_time_is_over(
-    context: Context, tmp_path: Path
-) -> None:
+@pytest.mark.usefixtures("short_refusal_delay")
+def test_refused_key_is_reported_after_one_attempt(context: Context, tmp_path: Path) -> None:
     faculty = Faculty(tmp_path, FACULTY)
-    reply = asked_of(faculty.endpoint, tmp_path, context)
+    reply = ask_with_keys(faculty.endpoint, tmp_path, context)
     faculty.close()
     assert isinstance(reply, ProgramReply)
     assert (reply.res.status, reply.res.code, reply.attempts) == ("UNAVAILABLE", NOT_LET_IN, 1)
     assert "faculty:1" in str(reply.res.reason)
 
 
-@pytest.mark.usefixtures("quick")
-def test_a_key_that_is_let_in_meanwhile_asks(context: Context, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.usefixtures("short_refusal_delay")
+def test_request_succeeds_if_the_key_is_allowed_while_retrying(
+    context: Context, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("nodes.rooms.clients.auth_monitor.REFUSALS", 10_000)
     faculty = Faculty(tmp_path, FACULTY)
-    lets_in = Timer(0.3, save_allowed, (tmp_path, load_secret(tmp_path, PROGRAM).public))
-    lets_in.start()
-    reply = asked_of(faculty.endpoint, tmp_path, context)
-    lets_in.join()
+    allow_timer = Timer(0.3, save_allowed, (tmp_path, load_secret(tmp_path, PROGRAM).public))
+    allow_timer.start()
+    reply = ask_with_keys(faculty.endpoint, tmp_path, context)
+    allow_timer.join()
     faculty.close()
     assert isinstance(reply, ProgramReply)
-    assert (reply.res, reply.attempts, faculty.asked) == (DENIED, 1, 1)
+    assert (reply.res, reply.attempts, faculty.request_count) == (DENIED, 1, 1)
 
 
-@pytest.mark.usefixtures("quick")
-def test_a_faculty_that_stands_still_or_is_another_refuses_nobody(context: Context, tmp_path: Path) -> None:
-    """Whoever does not prove whose he is has not had the key."""
+@pytest.mark.usefixtures("short_refusal_delay")
+def test_frozen_or_wrong_faculty_is_not_reported_as_refusing_the_key(context: Context, tmp_path: Path) -> None:
+    """A peer that has not proved its identity has never seen the client's key."""
     Faculty(tmp_path / "keys", FACULTY).close()
-    other = Faculty(tmp_path / "other", FACULTY, PROGRAM)
-    with tcp.create_server(("127.0.0.1", 0)) as frozen:
-        for endpoint in (f"tcp://127.0.0.1:{frozen.getsockname()[1]}", other.endpoint):
-            attempted = attempt(
+    wrong_faculty = Faculty(tmp_path / "other", FACULTY, PROGRAM)
+    with tcp.create_server(("127.0.0.1", 0)) as frozen_listener:
+        for endpoint in (f"tcp://127.0.0.1:{frozen_listener.getsockname()[1]}", wrong_faculty.endpoint):
+            outcome = attempt(
                 FACULTY,
                 endpoint,
                 b"x",
@@ -277,16 +282,16 @@ def test_a_faculty_that_stands_still_or_is_another_refuses_nobody(context: Conte
                 context,
                 CurveSecurity(tmp_path / "keys", PROGRAM, ()),
             )
-            assert attempted[0] is None
-            assert not attempted.was_let_in and not attempted.is_refused
-    other.close()
-    assert other.asked == 0
+            assert outcome[0] is None
+            assert not outcome.was_let_in and not outcome.is_refused
+    wrong_faculty.close()
+    assert wrong_faculty.request_count == 0
 
 
-def test_an_attempt_that_was_let_in_is_not_refused_if_it_is_not_answered(context: Context, tmp_path: Path) -> None:
+def test_unanswered_attempt_with_an_admitted_key_is_not_reported_as_refused(context: Context, tmp_path: Path) -> None:
     faculty = Faculty(tmp_path, FACULTY, PROGRAM)
-    faculty._door.send = lambda *said: None  # type: ignore[method-assign]
+    faculty._listener.send = lambda *frames: None  # type: ignore[method-assign]
     security = CurveSecurity(tmp_path, PROGRAM, ())
-    attempted = attempt(FACULTY, faculty.endpoint, b"x", read_clock().boot_us + 300_000, context, security)
+    outcome = attempt(FACULTY, faculty.endpoint, b"x", read_clock().boot_us + 300_000, context, security)
     faculty.close()
-    assert (attempted.answer, attempted.was_let_in, attempted.is_refused) == (None, True, False)
+    assert (outcome.answer, outcome.was_let_in, outcome.is_refused) == (None, True, False)

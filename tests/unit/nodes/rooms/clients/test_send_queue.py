@@ -17,19 +17,19 @@ EARLY, MIDDLE, LATE, TUESDAY = "MO 08:00-10:00", "MO 09:00-11:00", "MO 10:00-12:
 
 
 def request(faculty_id, *hours, **fields):
-    fit = Requirements(hours=hours_of(hours))
-    fields = {"transaction_id": str(uuid4()), "fit": fit} | fields
+    requirements = Requirements(hours=hours_of(hours))
+    fields = {"transaction_id": str(uuid4()), "fit": requirements} | fields
     return RequestToSend(SimpleNamespace(id=faculty_id), ProgramRequest("Physics", 1, 0, **fields))
 
 
 def rounds(requests, at_once_max=lambda _: 50, keeps_order=True):
-    queue, found = SendQueue(requests, at_once_max, lambda _: keeps_order), []
-    while taken := queue.take():
+    queue, positions_by_round = SendQueue(requests, at_once_max, lambda _: keeps_order), []
+    while positions := queue.take():
         assert not queue.take()
-        found.append(taken)
-        for position in taken:
+        positions_by_round.append(positions)
+        for position in positions:
             queue.finish(position)
-    return found
+    return positions_by_round
 
 
 def test_requests_that_do_not_overlap_go_to_several_faculties_at_once():
@@ -46,9 +46,9 @@ def test_overlapping_requests_of_one_faculty_go_together_only_if_it_keeps_their_
     assert rounds(requests, keeps_order=False) == [[0, 2], [1]]
 
 
-@pytest.mark.parametrize("other", [request(2), request(2, fit=None), request(2, LATE, checks=True)])
-def test_a_request_without_hours_or_with_checks_overlaps_everything(other):
-    assert rounds([request(1, EARLY), other, request(3, TUESDAY)]) == [[0], [1], [2]]
+@pytest.mark.parametrize("other_request", [request(2), request(2, fit=None), request(2, LATE, checks=True)])
+def test_a_request_without_hours_or_with_checks_overlaps_everything(other_request):
+    assert rounds([request(1, EARLY), other_request, request(3, TUESDAY)]) == [[0], [1], [2]]
 
 
 def test_a_request_with_a_limit_of_one_is_neither_joined_nor_overtaken():

@@ -20,8 +20,8 @@ from ops.lab.consistency_check import until
 def routers():
     """Yield the sockets of a faculty and of two servers (requests and heartbeats), on free ports."""
     context = sockets.context()
-    bound = [sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) for _ in range(5)]
-    yield bound
+    bound_routers = [sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) for _ in range(5)]
+    yield bound_routers
     context.destroy(linger=0)
 
 
@@ -30,7 +30,7 @@ def routers():
 def test_a_final_refusal_stops_the_load(tmp_path, routers, code, is_direct):
     config, endpoints = one_host(tmp_path, cluster_id="c", faculties=1), map(sockets.bound_endpoint, routers)
     faculties = (replace(config.faculties[0], endpoint=next(endpoints)),)
-    servers = tuple(replace(one, requests=next(endpoints), heartbeats=next(endpoints)) for one in config.servers)
+    servers = tuple(replace(server, requests=next(endpoints), heartbeats=next(endpoints)) for server in config.servers)
     config, router = replace(config, security="none", servers=servers, faculties=faculties), routers[is_direct]
     load = SustainedLoad(config, programs=int(not is_direct), clients=int(is_direct), seed=1, window=1)
     load.start()

@@ -1,4 +1,4 @@
-"""The pure core of a faculty: whom it follows, how it retries, what it tells its programs."""
+"""The pure core of a faculty: which server it follows, how it retries, and how it answers programs."""
 
 from __future__ import annotations
 
@@ -41,14 +41,14 @@ RETRY_MS, ANSWER_MS, SILENCE_MS = 1_000, 10_000, 400
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555", "b": "tcp://127.0.0.1:5565"}
 REQUEST = ProgramRequest("Sistemas", 7, 2, None, "t1")
 RESERVE = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2025-2", 7, 2)
-WHOLE = Proposal("t1", tuple(f"C{n}" for n in range(7)), ("L1", "L2"), (), 99)
-PART = WHOLE._replace(labs=("L1",))
-DONE = Res("t1", "ACCEPTED", None, None, WHOLE.classrooms, WHOLE.labs, (), Receipt(1, 5, "ab", 2))
+FULL_PROPOSAL = Proposal("t1", tuple(f"C{n}" for n in range(7)), ("L1", "L2"), (), 99)
+PARTIAL_PROPOSAL = FULL_PROPOSAL._replace(labs=("L1",))
+ACCEPTED = Res("t1", "ACCEPTED", None, None, FULL_PROPOSAL.classrooms, FULL_PROPOSAL.labs, (), Receipt(1, 5, "ab", 2))
 E = TypeVar("E")
 
 
 class Faculty:
-    """A core, its clock in ms, and shorthands that hand it messages."""
+    """A FacultyCore with a clock in ms, and shortcuts that deliver messages to it."""
 
     def __init__(
         self, in_flight_max: int = 100, programs: ProgramRegistry | None = None, answer_ms: int = ANSWER_MS,
@@ -58,8 +58,8 @@ class Faculty:
             3, "Ingeniería", "2025-2", ENDPOINTS, RETRY_MS * MS, answer_ms * MS, SILENCE_MS * MS, in_flight_max,
             one_round_trip,
         )  # fmt: skip
-        drawn: Iterator[int] = iter(range(10**6))
-        draw_id: Callable[[], str] = lambda: f"drawn-{next(drawn)}"  # noqa: E731 - shorter than a function
+        id_counter: Iterator[int] = iter(range(10**6))
+        draw_id: Callable[[], str] = lambda: f"drawn-{next(id_counter)}"  # noqa: E731 - shorter than a function
         self.core = FacultyCore(settings, programs or ProgramRegistry({"Sistemas": 1}), draw_id, accepts)
         self.ms = 0
 
@@ -70,26 +70,26 @@ class Faculty:
     def follows(self) -> str | None:
         return self.core.follows
 
-    def beat(
+    def heartbeat(
         self, node: str = "a", epoch: int = 1, active: bool = True, waits_for: str | None = None
     ) -> list[Effect]:
         role = "primary" if active else "backup"
-        beat = ServerHeartbeat(node, role, epoch, 0, active, ENDPOINTS.get(node, ""), ("a", "b"), waits_for)
-        return self.core.on_beat(beat, self.now)
+        heartbeat = ServerHeartbeat(node, role, epoch, 0, active, ENDPOINTS.get(node, ""), ("a", "b"), waits_for)
+        return self.core.on_beat(heartbeat, self.now)
 
     def ask(self, request: ProgramRequest = REQUEST, route: object = "r1") -> list[Effect]:
         return self.core.on_request(route, request, self.now)
 
-    def hear(self, message: Proposal | Res, server: str = "a") -> list[Effect]:
+    def receive(self, message: Proposal | Res, server: str = "a") -> list[Effect]:
         return self.core.on_server_message(server, message, self.now)
 
-    def pass_ms(self, ms: int, beats_of: str | None = "a", epoch: int = 1) -> list[Effect]:
-        """Time goes by, in steps as short as a beat."""
+    def advance(self, ms: int, heartbeats_from: str | None = "a", epoch: int = 1) -> list[Effect]:
+        """Advance the clock in 50 ms steps, with a heartbeat at each step."""
         effects: list[Effect] = []
         for _ in range(ms // 50):
             self.ms += 50
-            if beats_of:
-                effects += self.beat(beats_of, epoch)
+            if heartbeats_from:
+                effects += self.heartbeat(heartbeats_from, epoch)
             effects += self.core.tick(self.now)
         return effects
 
@@ -98,7 +98,7 @@ def only(effects: list[Effect], kind: type[E]) -> list[E]:
     return [effect for effect in effects if isinstance(effect, kind)]
 
 
-def timed(leg: str, ms: int, ended_ms: int, status: str = "", code: str = "") -> RecordLatency:
+def latency(leg: str, ms: int, ended_ms: int, status: str = "", code: str = "") -> RecordLatency:
     return RecordLatency(leg, ms * MS, "t1", 1, ended_ms * MS, status, code)
 
 
@@ -108,49 +108,55 @@ def answers(effects: list[Effect]) -> list[tuple[object, str, str | None]]:
 
 @pytest.fixture
 def faculty() -> Faculty:
-    made = Faculty()
-    made.beat()
-    return made
+    new_faculty = Faculty()
+    new_faculty.heartbeat()
+    return new_faculty
 
 
 def test_a_request_becomes_a_sol_then_an_ack_then_the_result(faculty: Faculty) -> None:
     assert faculty.ask() == [SubmitToServer("t1", "a", RESERVE)]
     faculty.ms = 10
-    assert faculty.hear(WHOLE) == [timed("sol_prop", 10, 10), SubmitToServer("t1", "a", Answer("t1", 3, True))]
+    assert faculty.receive(FULL_PROPOSAL) == [
+        latency("sol_prop", 10, 10),
+        SubmitToServer("t1", "a", Answer("t1", 3, True)),
+    ]
     faculty.ms = 25
-    assert faculty.hear(DONE) == [
-        timed("ack_res", 15, 25),
-        timed("sol_res", 25, 25),
-        timed("program", 25, 25, "ACCEPTED"),
-        AnswerProgram("r1", DONE),
+    assert faculty.receive(ACCEPTED) == [
+        latency("ack_res", 15, 25),
+        latency("sol_res", 25, 25),
+        latency("program", 25, 25, "ACCEPTED"),
+        AnswerProgram("r1", ACCEPTED),
     ]
     assert faculty.core.in_flight == 0
     assert faculty.core.results["ACCEPTED"] == 1
     assert not faculty.core.waits_for("t1")
 
 
-def test_with_one_round_trip_the_request_is_answered_by_its_result_also_after_a_failover() -> None:
-    faculty, accepting = Faculty(one_round_trip=True), RESERVE._replace(accept=True)
-    faculty.beat()
-    assert faculty.ask() == [SubmitToServer("t1", "a", accepting)]
-    assert only(faculty.beat("b", epoch=2), SubmitToServer) == [SubmitToServer("t1", "b", accepting)]
+def test_one_round_trip_request_gets_its_result_even_after_a_failover() -> None:
+    faculty, accepting_reserve = Faculty(one_round_trip=True), RESERVE._replace(accept=True)
+    faculty.heartbeat()
+    assert faculty.ask() == [SubmitToServer("t1", "a", accepting_reserve)]
+    assert only(faculty.heartbeat("b", epoch=2), SubmitToServer) == [SubmitToServer("t1", "b", accepting_reserve)]
     faculty.ms = 25
-    effects = faculty.hear(DONE, "b")
-    assert only(effects, RecordLatency) == [timed("sol_res", 25, 25), timed("program", 25, 25, "ACCEPTED")]
+    effects = faculty.receive(ACCEPTED, "b")
+    assert only(effects, RecordLatency) == [latency("sol_res", 25, 25), latency("program", 25, 25, "ACCEPTED")]
     assert answers(effects) == [("r1", "ACCEPTED", None)]
 
 
 def test_with_one_round_trip_the_proposal_of_an_older_server_is_still_answered() -> None:
     faculty = Faculty(one_round_trip=True)
-    faculty.beat()
+    faculty.heartbeat()
     faculty.ask()
-    assert faculty.hear(WHOLE) == [timed("sol_prop", 0, 0), SubmitToServer("t1", "a", Answer("t1", 3, True))]
-    assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None)]
+    assert faculty.receive(FULL_PROPOSAL) == [
+        latency("sol_prop", 0, 0),
+        SubmitToServer("t1", "a", Answer("t1", 3, True)),
+    ]
+    assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None)]
 
 
 def test_a_faculty_with_its_own_policy_never_accepts_in_advance() -> None:
     faculty = Faculty(one_round_trip=True, accepts=lambda _reserve, _proposal: False)
-    faculty.beat()
+    faculty.heartbeat()
     assert faculty.ask() == [SubmitToServer("t1", "a", RESERVE)]
 
 
@@ -171,44 +177,46 @@ def test_a_request_without_id_gets_one(faculty: Faculty) -> None:
 @pytest.mark.parametrize(
     ("partial", "proposal", "accepts"),
     [
-        (False, WHOLE, True),
-        (False, PART, False),
-        (True, PART, True),
-        (False, PART._replace(mobile=("C8",)), True),
-        (False, WHOLE._replace(classrooms=WHOLE.classrooms[1:]), False),
+        (False, FULL_PROPOSAL, True),
+        (False, PARTIAL_PROPOSAL, False),
+        (True, PARTIAL_PROPOSAL, True),
+        (False, PARTIAL_PROPOSAL._replace(mobile=("C8",)), True),
+        (False, FULL_PROPOSAL._replace(classrooms=FULL_PROPOSAL.classrooms[1:]), False),
     ],
 )
-def test_a08_it_takes_what_covers_the_request_whole(partial: bool, proposal: Proposal, accepts: bool) -> None:
+def test_a08_default_policy_accepts_only_complete_or_allowed_partial_proposals(
+    partial: bool, proposal: Proposal, accepts: bool
+) -> None:
     assert accept_whole(RESERVE._replace(partial=partial), proposal) is accepts
 
 
-def test_a08_a_partial_proposal_nobody_allowed_is_rejected(faculty: Faculty) -> None:
+def test_a08_partial_proposal_is_rejected_unless_the_request_allows_it(faculty: Faculty) -> None:
     faculty.ask()
-    [submit] = only(faculty.hear(PART), SubmitToServer)
+    [submit] = only(faculty.receive(PARTIAL_PROPOSAL), SubmitToServer)
     assert submit.message == Answer("t1", 3, False)
 
 
 # --- A6: which server
 
 
-def test_a06_it_follows_the_active_server_with_the_highest_epoch() -> None:
+def test_a06_faculty_follows_the_active_server_with_the_highest_epoch() -> None:
     faculty = Faculty()
     assert faculty.follows() is None
-    assert faculty.beat("b", active=False) == []
-    assert faculty.beat("a", epoch=1) == [ServerChanged(None, "a", 1)]
-    assert only(faculty.beat("b", epoch=2), ServerChanged) == [ServerChanged("a", "b", 2)]
-    assert faculty.beat("a", epoch=1) == []
+    assert faculty.heartbeat("b", active=False) == []
+    assert faculty.heartbeat("a", epoch=1) == [ServerChanged(None, "a", 1)]
+    assert only(faculty.heartbeat("b", epoch=2), ServerChanged) == [ServerChanged("a", "b", 2)]
+    assert faculty.heartbeat("a", epoch=1) == []
     assert (faculty.follows(), faculty.core.epoch, faculty.core.server_changes) == ("b", 2, 1)
 
 
-def test_a06_a_server_that_turns_passive_is_left() -> None:
+def test_a06_faculty_stops_following_a_server_that_becomes_passive() -> None:
     faculty = Faculty()
-    faculty.beat("a")
-    faculty.beat("a", epoch=2, active=False)
+    faculty.heartbeat("a")
+    faculty.heartbeat("a", epoch=2, active=False)
     assert faculty.follows() is None
 
 
-def test_a06_silence_is_loss_exactly_after_the_agreed_time(faculty: Faculty) -> None:
+def test_a06_server_is_considered_lost_exactly_at_the_silence_timeout(faculty: Faculty) -> None:
     assert faculty.core.deadline() == SILENCE_MS * MS
     faculty.ms = SILENCE_MS - 1
     faculty.core.tick(faculty.now)
@@ -222,8 +230,8 @@ def test_a06_silence_is_loss_exactly_after_the_agreed_time(faculty: Faculty) -> 
 def test_a06_in_flight_transactions_move_to_the_new_server_at_once(faculty: Faculty) -> None:
     faculty.ask()
     faculty.ask(REQUEST._replace(transaction_id="t2"))
-    faculty.hear(WHOLE)
-    assert faculty.beat("b", epoch=2) == [
+    faculty.receive(FULL_PROPOSAL)
+    assert faculty.heartbeat("b", epoch=2) == [
         RecordOutage("without_server", 0),
         ServerChanged("a", "b", 2),
         SubmitToServer("t1", "b", Answer("t1", 3, True)),
@@ -231,45 +239,49 @@ def test_a06_in_flight_transactions_move_to_the_new_server_at_once(faculty: Facu
     ]
 
 
-def test_a06_a_server_that_comes_back_gets_everything_again_and_is_no_change(faculty: Faculty) -> None:
+def test_a06_returning_server_gets_all_requests_again_and_is_not_a_server_change(faculty: Faculty) -> None:
     faculty.ask()
-    assert only(faculty.pass_ms(600, beats_of=None), SubmitToServer) == []
+    assert only(faculty.advance(600, heartbeats_from=None), SubmitToServer) == []
     assert faculty.follows() is None
-    assert faculty.beat("a") == [RecordOutage("without_server", 600 * MS), SubmitToServer("t1", "a", RESERVE)]
+    assert faculty.heartbeat("a") == [RecordOutage("without_server", 600 * MS), SubmitToServer("t1", "a", RESERVE)]
     assert faculty.core.server_changes == 0
 
 
-def test_a19_an_outage_lasts_from_the_last_beat_to_the_next_server_and_to_the_first_result_that_stands(
+def test_a19_outage_is_measured_until_the_next_server_and_the_first_final_result(
     faculty: Faculty,
 ) -> None:
     faculty.ask()
-    faculty.pass_ms(700, beats_of=None)
-    assert RecordOutage("without_server", 700 * MS) in faculty.beat("b", epoch=2)
-    faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "UNAVAILABLE", "NOT_ACTIVE"), server="b"), RecordOutage) == []
-    faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), RecordOutage) == [RecordOutage("first_result", 100 * MS)]
+    faculty.advance(700, heartbeats_from=None)
+    assert RecordOutage("without_server", 700 * MS) in faculty.heartbeat("b", epoch=2)
+    faculty.advance(50, heartbeats_from="b", epoch=2)
+    assert only(faculty.receive(Res("t1", "UNAVAILABLE", "NOT_ACTIVE"), server="b"), RecordOutage) == []
+    faculty.advance(50, heartbeats_from="b", epoch=2)
+    assert only(faculty.receive(Res("t1", "DENIED"), server="b"), RecordOutage) == [
+        RecordOutage("first_result", 100 * MS)
+    ]
     faculty.ask(REQUEST._replace(transaction_id="t2"))
-    assert only(faculty.hear(Res("t2", "DENIED"), server="b"), RecordOutage) == [], "once an outage"
+    assert only(faculty.receive(Res("t2", "DENIED"), server="b"), RecordOutage) == [], "once per outage"
 
 
 def test_a19_time_without_requests_is_not_part_of_an_outage(faculty: Faculty) -> None:
-    faculty.pass_ms(700, beats_of=None)
-    faculty.beat("b", epoch=2)
-    faculty.pass_ms(45_000, beats_of="b", epoch=2)
+    faculty.advance(700, heartbeats_from=None)
+    faculty.heartbeat("b", epoch=2)
+    faculty.advance(45_000, heartbeats_from="b", epoch=2)
     faculty.ask()
-    faculty.pass_ms(50, beats_of="b", epoch=2)
-    assert only(faculty.hear(Res("t1", "DENIED"), server="b"), RecordOutage) == [RecordOutage("first_result", 50 * MS)]
+    faculty.advance(50, heartbeats_from="b", epoch=2)
+    assert only(faculty.receive(Res("t1", "DENIED"), server="b"), RecordOutage) == [
+        RecordOutage("first_result", 50 * MS)
+    ]
 
 
 def test_a06_a_request_without_active_server_waits_for_one() -> None:
     faculty = Faculty()
     assert faculty.ask() == []
-    assert faculty.beat("b", epoch=7) == [ServerChanged(None, "b", 7), SubmitToServer("t1", "b", RESERVE)]
+    assert faculty.heartbeat("b", epoch=7) == [ServerChanged(None, "b", 7), SubmitToServer("t1", "b", RESERVE)]
 
 
-def test_a_beat_of_a_stranger_is_ignored_and_counted(faculty: Faculty) -> None:
-    assert faculty.beat("z", epoch=99) == []
+def test_heartbeat_of_an_unknown_server_is_ignored_and_counted(faculty: Faculty) -> None:
+    assert faculty.heartbeat("z", epoch=99) == []
     assert faculty.follows() == "a"
     assert faculty.core.ignored["unknown_server"] == 1
 
@@ -279,11 +291,11 @@ def test_a_beat_of_a_stranger_is_ignored_and_counted(faculty: Faculty) -> None:
 
 def test_a_silent_server_is_asked_again_with_bounded_backoff() -> None:
     faculty = Faculty(answer_ms=16_000)
-    faculty.beat()
+    faculty.heartbeat()
     faculty.ask()
     times = []
     while faculty.ms < 16_000 - 50:
-        if only(faculty.pass_ms(50), SubmitToServer):
+        if only(faculty.advance(50), SubmitToServer):
             times.append(faculty.ms)
     assert times == [1_000, 3_000, 7_000, 11_000, 15_000]
     assert times[-1] - times[-2] == BACKOFF_MAX * RETRY_MS
@@ -298,33 +310,33 @@ def test_only_requests_of_a_burst_wait_longer_for_their_retry(faculty: Faculty) 
     def submitted(effects: list[Effect]) -> list[str]:
         return [effect.transaction_id for effect in only(effects, SubmitToServer)]
 
-    assert submitted(faculty.pass_ms(RETRY_MS)) == ids[:-1]
-    assert submitted(faculty.pass_ms(3 * RETRY_MS - 50)) == []
-    assert submitted(faculty.pass_ms(50)) == ids[-1:]
-    assert submitted(faculty.beat("b", epoch=2)) == ids, "a new primary gets everything at once"
+    assert submitted(faculty.advance(RETRY_MS)) == ids[:-1]
+    assert submitted(faculty.advance(3 * RETRY_MS - 50)) == []
+    assert submitted(faculty.advance(50)) == ids[-1:]
+    assert submitted(faculty.heartbeat("b", epoch=2)) == ids, "a new primary gets everything at once"
 
 
-def test_after_the_proposal_the_answer_is_what_is_sent_again(faculty: Faculty) -> None:
+def test_retry_after_a_proposal_resends_the_ack(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.hear(WHOLE)
-    assert faculty.pass_ms(RETRY_MS) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
+    faculty.receive(FULL_PROPOSAL)
+    assert faculty.advance(RETRY_MS) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
 def test_a_second_proposal_changes_nothing(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.hear(WHOLE)
-    assert faculty.hear(PART) == []
+    faculty.receive(FULL_PROPOSAL)
+    assert faculty.receive(PARTIAL_PROPOSAL) == []
     assert faculty.core.ignored["repeated_proposal"] == 1
 
 
-def test_a_proposal_while_no_beats_come_is_answered_to_its_sender(faculty: Faculty) -> None:
+def test_proposal_is_acknowledged_to_its_sender_even_without_heartbeats(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(600, beats_of=None)
-    assert only(faculty.hear(WHOLE), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
+    faculty.advance(600, heartbeats_from=None)
+    assert only(faculty.receive(FULL_PROPOSAL), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
-def test_what_nobody_asked_is_ignored_and_counted(faculty: Faculty) -> None:
-    assert faculty.hear(DONE) == []
+def test_result_for_an_unknown_transaction_is_ignored_and_counted(faculty: Faculty) -> None:
+    assert faculty.receive(ACCEPTED) == []
     assert faculty.core.ignored["unknown_transaction"] == 1
 
 
@@ -336,103 +348,105 @@ NOT_ACTIVE = Res("t1", "UNAVAILABLE", "NOT_ACTIVE", "not me")
 
 def test_busy_is_passed_on_if_every_attempt_got_it(faculty: Faculty) -> None:
     faculty.ask()
-    effects = faculty.hear(BUSY)
+    effects = faculty.receive(BUSY)
     assert answers(effects) == [("r1", "UNAVAILABLE", "BUSY")]
     assert faculty.core.refusals["BUSY"] == 0, "the server has counted it"
-    assert only(effects, RecordLatency)[-1] == timed("program", 0, 0, "UNAVAILABLE", "BUSY")
+    assert only(effects, RecordLatency)[-1] == latency("program", 0, 0, "UNAVAILABLE", "BUSY")
 
 
 def test_busy_after_an_unanswered_attempt_is_not_passed_on(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(RETRY_MS)
-    assert answers(faculty.hear(BUSY)) == []
-    effects = faculty.pass_ms(ANSWER_MS)
+    faculty.advance(RETRY_MS)
+    assert answers(faculty.receive(BUSY)) == []
+    effects = faculty.advance(ANSWER_MS)
     assert answers(effects) == [("r1", "UNKNOWN", None)]
 
 
 def test_busy_after_the_proposal_is_not_passed_on(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.hear(WHOLE)
-    assert faculty.hear(BUSY) == []
-    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
+    faculty.receive(FULL_PROPOSAL)
+    assert faculty.receive(BUSY) == []
+    assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
-def test_not_active_with_a_hint_goes_there_at_once_and_only_once(faculty: Faculty) -> None:
+def test_not_active_with_a_hint_redirects_at_once_but_only_once_per_retry(faculty: Faculty) -> None:
     faculty.ask()
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["a"]), "b") == []
-    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
+    assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
+    assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["a"]), "b") == []
+    assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
+    assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
 
 
-def test_not_active_from_a_server_already_left_is_no_news(faculty: Faculty) -> None:
+def test_not_active_from_a_previous_server_is_ignored(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.beat("b", epoch=2)
-    assert faculty.hear(NOT_ACTIVE._replace(active=ENDPOINTS["b"]), "a") == []
+    faculty.heartbeat("b", epoch=2)
+    assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"]), "a") == []
 
 
 @pytest.mark.parametrize("active", [None, ENDPOINTS["a"], "tcp://elsewhere:1"])
 def test_not_active_without_a_usable_hint_waits_for_the_retry(faculty: Faculty, active: str | None) -> None:
     faculty.ask()
-    assert faculty.hear(NOT_ACTIVE._replace(active=active)) == []
-    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
+    assert faculty.receive(NOT_ACTIVE._replace(active=active)) == []
+    assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
 def test_not_active_from_every_attempt_ends_unavailable(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.hear(NOT_ACTIVE)
+    faculty.receive(NOT_ACTIVE)
     for _ in range(ANSWER_MS // 50):
-        effects = faculty.pass_ms(50)
+        effects = faculty.advance(50)
         for _ in only(effects, SubmitToServer):
-            faculty.hear(NOT_ACTIVE)
+            faculty.receive(NOT_ACTIVE)
         if only(effects, AnswerProgram):
             break
     assert answers(effects) == [("r1", "UNAVAILABLE", "NOT_ACTIVE")]
 
 
-def test_every_program_is_answered_in_time_with_unknown_at_the_latest(faculty: Faculty) -> None:
+def test_program_gets_unknown_at_the_answer_deadline(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(ANSWER_MS - 50)
+    faculty.advance(ANSWER_MS - 50)
     assert faculty.core.in_flight == 1
-    effects = faculty.pass_ms(50)
+    effects = faculty.advance(50)
     assert only(effects, AbandonTransaction) == [AbandonTransaction("t1")]
     assert answers(effects) == [("r1", "UNKNOWN", None)]
-    assert only(effects, RecordLatency) == [timed("program", ANSWER_MS, ANSWER_MS, "UNKNOWN")]
+    assert only(effects, RecordLatency) == [latency("program", ANSWER_MS, ANSWER_MS, "UNKNOWN")]
     assert faculty.core.in_flight == 0
 
 
-def test_without_any_server_nothing_was_done() -> None:
+def test_request_is_unavailable_if_no_server_was_ever_active() -> None:
     faculty = Faculty()
     faculty.ask()
-    assert answers(faculty.pass_ms(ANSWER_MS, beats_of=None)) == [("r1", "UNAVAILABLE", "NOT_ACTIVE")]
+    assert answers(faculty.advance(ANSWER_MS, heartbeats_from=None)) == [("r1", "UNAVAILABLE", "NOT_ACTIVE")]
 
 
-def test_what_ended_unknown_never_ends_unavailable_later(faculty: Faculty) -> None:
+def test_retry_of_an_unknown_transaction_is_not_reported_as_unavailable(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(ANSWER_MS)
+    faculty.advance(ANSWER_MS)
     faculty.ask()
-    assert answers(faculty.hear(BUSY)) == []
-    assert answers(faculty.pass_ms(ANSWER_MS, beats_of=None)) == [("r1", "UNKNOWN", None)]
-    faculty.beat()
+    assert answers(faculty.receive(BUSY)) == []
+    assert answers(faculty.advance(ANSWER_MS, heartbeats_from=None)) == [("r1", "UNKNOWN", None)]
+    faculty.heartbeat()
     faculty.ask()
-    assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None)]
+    assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None)]
     faculty.ask()
-    assert answers(faculty.hear(BUSY)) == [("r1", "UNAVAILABLE", "BUSY")]
+    assert answers(faculty.receive(BUSY)) == [("r1", "UNAVAILABLE", "BUSY")]
 
 
-def test_a_server_that_says_unknown_is_asked_again(faculty: Faculty) -> None:
+def test_unknown_result_from_the_server_is_retried(faculty: Faculty) -> None:
     faculty.ask()
-    assert faculty.hear(Res("t1", "UNKNOWN")) == []
-    assert only(faculty.pass_ms(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
+    assert faculty.receive(Res("t1", "UNKNOWN")) == []
+    assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
-@pytest.mark.parametrize("late", [WHOLE, DONE, BUSY], ids=lambda late: type(late).__name__)
-def test_what_this_asking_has_not_submitted_is_not_answered(late: Proposal | Res) -> None:
+@pytest.mark.parametrize(
+    "late_message", [FULL_PROPOSAL, ACCEPTED, BUSY], ids=lambda late_message: type(late_message).__name__
+)
+def test_server_message_for_a_request_not_yet_submitted_is_ignored(late_message: Proposal | Res) -> None:
     faculty = Faculty()
     faculty.ask()
-    assert faculty.hear(late) == []
+    assert faculty.receive(late_message) == []
     assert faculty.core.ignored["not_submitted"] == 1
-    assert only(faculty.beat(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
+    assert only(faculty.heartbeat(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
 # --- joining, conflicts, bounds
@@ -441,209 +455,225 @@ def test_what_this_asking_has_not_submitted_is_not_answered(late: Proposal | Res
 def test_a_second_request_with_an_id_in_flight_joins_the_first(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.ask(route="r2") == []
-    faculty.hear(WHOLE)
-    assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None), ("r2", "ACCEPTED", None)]
+    faculty.receive(FULL_PROPOSAL)
+    assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None), ("r2", "ACCEPTED", None)]
 
 
-OTHER = REQUEST._replace(classrooms=8)
+OTHER_REQUEST = REQUEST._replace(classrooms=8)
 CONFLICT = Res("t1", "INVALID", "CONFLICT", "this id was already used for a different request")
 
 
 @pytest.mark.parametrize(
-    "other",
+    "other_request",
     [
-        OTHER,
+        OTHER_REQUEST,
         REQUEST._replace(labs=3),
         REQUEST._replace(term="2026-1"),
         REQUEST._replace(partial=True),
         REQUEST._replace(program="Civil"),
     ],
 )
-def test_a10_the_same_id_with_another_body_is_a_conflict(faculty: Faculty, other: ProgramRequest) -> None:
+def test_a10_the_same_id_with_another_body_is_a_conflict(faculty: Faculty, other_request: ProgramRequest) -> None:
     faculty.ask()
-    assert faculty.ask(other, "r2") == [], "which of them stands is not known yet"
-    assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None), ("r2", "INVALID", "CONFLICT")]
-    [submit] = only(faculty.ask(other, "r3"), SubmitToServer)
-    assert submit.message != RESERVE, "what has ended is the servers' to remember"
-    told = CONFLICT._replace(reason="this id came before with another something")
-    assert only(faculty.hear(told), AnswerProgram) == [AnswerProgram("r3", told)]
+    assert faculty.ask(other_request, "r2") == [], "it is not yet known which request is valid"
+    assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None), ("r2", "INVALID", "CONFLICT")]
+    [submit] = only(faculty.ask(other_request, "r3"), SubmitToServer)
+    assert submit.message != RESERVE, "the server decides about finished transactions"
+    server_conflict = CONFLICT._replace(reason="this id came before with another something")
+    assert only(faculty.receive(server_conflict), AnswerProgram) == [AnswerProgram("r3", server_conflict)]
     assert +faculty.core.results == {"ACCEPTED": 1, "INVALID": 2}
-    assert only(faculty.ask(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)], "a repetition is none"
+    assert only(faculty.ask(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)], (
+        "an identical retry is not a conflict"
+    )
 
 
 CLOSED = Res("t1", "INVALID", "TERM_CLOSED", "the term is closed")
 
 
-@pytest.mark.parametrize("other", [OTHER, REQUEST._replace(term="2026-1")])
-def test_a10_what_the_servers_forgot_with_its_term_contradicts_nothing(faculty: Faculty, other: ProgramRequest) -> None:
+@pytest.mark.parametrize("other_request", [OTHER_REQUEST, REQUEST._replace(term="2026-1")])
+def test_a10_id_from_a_closed_term_can_be_reused_by_another_request(
+    faculty: Faculty, other_request: ProgramRequest
+) -> None:
     faculty.ask()
-    faculty.hear(WHOLE)
-    faculty.hear(DONE)
-    faculty.ask(other, "r2")
-    assert answers(faculty.hear(CLOSED)) == [("r2", "INVALID", "TERM_CLOSED")]
+    faculty.receive(FULL_PROPOSAL)
+    faculty.receive(ACCEPTED)
+    faculty.ask(other_request, "r2")
+    assert answers(faculty.receive(CLOSED)) == [("r2", "INVALID", "TERM_CLOSED")]
     faculty.ask(REQUEST._replace(term="2026-2"), "r3")
-    faculty.hear(WHOLE)
-    own = DONE._replace(receipt=Receipt(1, 9, "cd", 2))
-    assert answers(faculty.hear(own)) == [("r3", "ACCEPTED", None)]
+    faculty.receive(FULL_PROPOSAL)
+    new_result = ACCEPTED._replace(receipt=Receipt(1, 9, "cd", 2))
+    assert answers(faculty.receive(new_result)) == [("r3", "ACCEPTED", None)]
     faculty.ask(route="r1")
-    assert answers(faculty.hear(CONFLICT)) == [("r1", "INVALID", "CONFLICT")], "the id is another request's now"
+    assert answers(faculty.receive(CONFLICT)) == [("r1", "INVALID", "CONFLICT")], (
+        "the id now belongs to another request"
+    )
 
 
-def test_a10_a_late_result_is_not_that_of_another_request(faculty: Faculty) -> None:
+def test_a10_late_result_is_not_returned_to_a_different_request_with_the_same_id(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(RETRY_MS)
-    faculty.hear(DONE)
-    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)], "that one's result may still come"
-    assert answers(faculty.hear(DONE)) == [("r2", "INVALID", "CONFLICT")]
-    assert faculty.hear(DONE) == []
+    faculty.advance(RETRY_MS)
+    faculty.receive(ACCEPTED)
+    assert faculty.ask(OTHER_REQUEST, "r2") == [SubmitToServer("t1", "a", RESERVE)], (
+        "the first request's result may still arrive"
+    )
+    assert answers(faculty.receive(ACCEPTED)) == [("r2", "INVALID", "CONFLICT")]
+    assert faculty.receive(ACCEPTED) == []
     assert faculty.core.ignored["unknown_transaction"] == 1
 
 
-def test_a10_a_late_result_hides_a_closed_term_for_one_asking_only(faculty: Faculty) -> None:
+def test_a10_possible_late_result_turns_term_closed_into_unknown_only_once(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(RETRY_MS)
-    faculty.hear(DONE)
-    faculty.ask(OTHER, "r2")
-    assert answers(faculty.hear(CLOSED)) == [("r2", "UNKNOWN", None)]
-    [submit] = only(faculty.ask(OTHER, "r2"), SubmitToServer)
+    faculty.advance(RETRY_MS)
+    faculty.receive(ACCEPTED)
+    faculty.ask(OTHER_REQUEST, "r2")
+    assert answers(faculty.receive(CLOSED)) == [("r2", "UNKNOWN", None)]
+    [submit] = only(faculty.ask(OTHER_REQUEST, "r2"), SubmitToServer)
     assert submit.message == RESERVE._replace(classrooms=8)
-    faculty.hear(WHOLE)
-    own = DONE._replace(receipt=Receipt(1, 9, "cd", 2))
-    assert answers(faculty.hear(own)) == [("r2", "ACCEPTED", None)]
+    faculty.receive(FULL_PROPOSAL)
+    new_result = ACCEPTED._replace(receipt=Receipt(1, 9, "cd", 2))
+    assert answers(faculty.receive(new_result)) == [("r2", "ACCEPTED", None)]
 
 
-def test_a10_a_result_that_another_request_had_before_its_term_was_closed_is_nobodys(faculty: Faculty) -> None:
+def test_a10_late_result_from_before_the_term_closed_is_ignored(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.pass_ms(RETRY_MS)
-    faculty.hear(DONE)
-    faculty.ask(OTHER, "r2")
-    faculty.hear(CLOSED)
-    faculty.ask(OTHER, "r2")
-    assert answers(faculty.hear(DONE._replace(receipt=DONE.receipt._replace(copies=1)))) == []  # type: ignore[union-attr]
+    faculty.advance(RETRY_MS)
+    faculty.receive(ACCEPTED)
+    faculty.ask(OTHER_REQUEST, "r2")
+    faculty.receive(CLOSED)
+    faculty.ask(OTHER_REQUEST, "r2")
+    assert answers(faculty.receive(ACCEPTED._replace(receipt=ACCEPTED.receipt._replace(copies=1)))) == []  # type: ignore[union-attr]
     assert faculty.core.ignored["late_result"] == 1
-    assert answers(faculty.pass_ms(ANSWER_MS)) == [("r2", "UNKNOWN", None)]
-    faculty.ask(OTHER, "r2")
-    assert answers(faculty.hear(DONE)) == [], "however often it is asked"
-    own = DONE._replace(receipt=Receipt(1, 9, "cd", 2))
-    assert answers(faculty.hear(own)) == [("r2", "ACCEPTED", None)]
+    assert answers(faculty.advance(ANSWER_MS)) == [("r2", "UNKNOWN", None)]
+    faculty.ask(OTHER_REQUEST, "r2")
+    assert answers(faculty.receive(ACCEPTED)) == [], "also on later retries"
+    new_result = ACCEPTED._replace(receipt=Receipt(1, 9, "cd", 2))
+    assert answers(faculty.receive(new_result)) == [("r2", "ACCEPTED", None)]
 
 
-def test_a10_a_server_that_was_not_asked_this_time_has_nothing_to_say(faculty: Faculty) -> None:
-    """It was frozen with the first one's result, whose term has been closed since."""
+def test_a10_result_from_a_server_not_used_for_this_attempt_is_ignored(faculty: Faculty) -> None:
+    """Server a was frozen while holding the first request's result, whose term has since been closed."""
     faculty.ask()
-    assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
-    faculty.beat("a", active=False)
-    faculty.beat("b", epoch=2)
-    assert only(faculty.ask(OTHER, "r2"), SubmitToServer) == [SubmitToServer("t1", "b", RESERVE)]
-    assert answers(faculty.hear(CLOSED, "b")) == [("r2", "UNKNOWN", None)]
-    assert only(faculty.ask(OTHER, "r2"), SubmitToServer) == [SubmitToServer("t1", "b", RESERVE._replace(classrooms=8))]
-    assert faculty.hear(DONE) == []
+    assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
+    faculty.heartbeat("a", active=False)
+    faculty.heartbeat("b", epoch=2)
+    assert only(faculty.ask(OTHER_REQUEST, "r2"), SubmitToServer) == [SubmitToServer("t1", "b", RESERVE)]
+    assert answers(faculty.receive(CLOSED, "b")) == [("r2", "UNKNOWN", None)]
+    assert only(faculty.ask(OTHER_REQUEST, "r2"), SubmitToServer) == [
+        SubmitToServer("t1", "b", RESERVE._replace(classrooms=8))
+    ]
+    assert faculty.receive(ACCEPTED) == []
     assert faculty.core.ignored["not_submitted"] == 1
-    own = DONE._replace(receipt=Receipt(2, 9, "cd", 2))
-    assert answers(faculty.hear(own, "b")) == [("r2", "ACCEPTED", None)]
+    new_result = ACCEPTED._replace(receipt=Receipt(2, 9, "cd", 2))
+    assert answers(faculty.receive(new_result, "b")) == [("r2", "ACCEPTED", None)]
 
 
-def test_a10_beside_an_expiry_that_was_pushed_the_acks_answer_is_still_to_come(faculty: Faculty) -> None:
+def test_a10_repeated_expiry_is_not_returned_to_a_different_request(faculty: Faculty) -> None:
     expired = Res("t1", "CANCELED", "ACK_TIMEOUT", "no answer came before the deadline")
     faculty.ask()
-    faculty.hear(WHOLE)
-    assert answers(faculty.hear(expired)) == [("r1", "CANCELED", "ACK_TIMEOUT")]
-    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)]
-    assert answers(faculty.hear(expired)) == [("r2", "INVALID", "CONFLICT")], "and never that one's result"
+    faculty.receive(FULL_PROPOSAL)
+    assert answers(faculty.receive(expired)) == [("r1", "CANCELED", "ACK_TIMEOUT")]
+    assert faculty.ask(OTHER_REQUEST, "r2") == [SubmitToServer("t1", "a", RESERVE)]
+    assert answers(faculty.receive(expired)) == [("r2", "INVALID", "CONFLICT")], (
+        "the first request's result must not be returned"
+    )
 
 
-def test_a10_while_a_request_is_in_doubt_another_one_waits_for_its_result(faculty: Faculty) -> None:
+def test_a10_different_request_waits_for_the_result_of_an_unknown_one(faculty: Faculty) -> None:
     faculty.ask()
-    assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
-    assert faculty.ask(OTHER, "r2") == [SubmitToServer("t1", "a", RESERVE)]
-    assert answers(faculty.hear(DONE)) == [("r2", "INVALID", "CONFLICT")]
+    assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
+    assert faculty.ask(OTHER_REQUEST, "r2") == [SubmitToServer("t1", "a", RESERVE)]
+    assert answers(faculty.receive(ACCEPTED)) == [("r2", "INVALID", "CONFLICT")]
     assert faculty.core.results["ACCEPTED"] == 0, "no program asked for that"
 
 
-def test_a10_who_contradicts_what_stays_in_doubt_learns_no_more(faculty: Faculty) -> None:
+def test_a10_conflicting_request_is_unknown_if_the_first_stays_unknown(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.ask(OTHER, "r2")
-    assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None), ("r2", "UNKNOWN", None)]
+    faculty.ask(OTHER_REQUEST, "r2")
+    assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None), ("r2", "UNKNOWN", None)]
 
 
-def test_a10_what_no_server_has_taken_contradicts_nothing(faculty: Faculty) -> None:
+def test_a10_request_that_no_server_accepted_causes_no_conflict(faculty: Faculty) -> None:
     faculty.ask()
-    faculty.ask(OTHER, "r2")
-    assert answers(faculty.hear(BUSY)) == [("r1", "UNAVAILABLE", "BUSY"), ("r2", "UNAVAILABLE", "BUSY")]
-    assert only(faculty.ask(OTHER), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE._replace(classrooms=8))]
+    faculty.ask(OTHER_REQUEST, "r2")
+    assert answers(faculty.receive(BUSY)) == [("r1", "UNAVAILABLE", "BUSY"), ("r2", "UNAVAILABLE", "BUSY")]
+    assert only(faculty.ask(OTHER_REQUEST), SubmitToServer) == [
+        SubmitToServer("t1", "a", RESERVE._replace(classrooms=8))
+    ]
 
 
-def test_a10_the_servers_first_request_is_asked_after_one_they_refused(faculty: Faculty) -> None:
-    faculty.ask(OTHER, "r2")
+def test_a10_original_request_can_be_retried_after_a_conflicting_one_is_refused(faculty: Faculty) -> None:
+    faculty.ask(OTHER_REQUEST, "r2")
     faculty.ask(REQUEST, "r1")
-    assert answers(faculty.hear(CONFLICT)) == [("r2", "INVALID", "CONFLICT"), ("r1", "UNKNOWN", None)]
+    assert answers(faculty.receive(CONFLICT)) == [("r2", "INVALID", "CONFLICT"), ("r1", "UNKNOWN", None)]
     assert only(faculty.ask(), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
-    assert answers(faculty.hear(DONE)) == [("r1", "ACCEPTED", None)]
+    assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None)]
 
 
-def test_a10_beside_a_request_the_servers_refused_another_one_never_ends_unavailable(faculty: Faculty) -> None:
-    faculty.ask(OTHER, "r2")
-    faculty.hear(CONFLICT)
+def test_a10_request_is_unknown_not_unavailable_after_a_conflict_on_its_id(faculty: Faculty) -> None:
+    faculty.ask(OTHER_REQUEST, "r2")
+    faculty.receive(CONFLICT)
     faculty.ask()
-    assert faculty.hear(NOT_ACTIVE) == []
-    assert answers(faculty.pass_ms(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
+    assert faculty.receive(NOT_ACTIVE) == []
+    assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
 
 
-def test_a10_a_late_refusal_of_another_request_is_not_taken(faculty: Faculty) -> None:
-    faculty.ask(OTHER, "r2")
-    faculty.pass_ms(RETRY_MS)
-    faculty.hear(CONFLICT)
+def test_a10_late_refusal_of_another_request_is_ignored(faculty: Faculty) -> None:
+    faculty.ask(OTHER_REQUEST, "r2")
+    faculty.advance(RETRY_MS)
+    faculty.receive(CONFLICT)
     faculty.ask()
-    assert faculty.hear(CONFLICT) == [], "the answer to the second attempt of the other one"
+    assert faculty.receive(CONFLICT) == [], "this answers the other request's second attempt"
     assert faculty.core.ignored["late_refusal"] == 1
-    assert answers(faculty.hear(CONFLICT)) == [("r1", "INVALID", "CONFLICT")], "there is no third one of it"
+    assert answers(faculty.receive(CONFLICT)) == [("r1", "INVALID", "CONFLICT")], (
+        "the other request had no third attempt"
+    )
 
 
-def test_a10_a_late_refusal_is_known_for_one_after_a_result_in_doubt_too(faculty: Faculty) -> None:
-    faculty.ask(OTHER, "r2")
-    faculty.pass_ms(RETRY_MS)
-    faculty.hear(CONFLICT)
+def test_a10_late_refusal_is_still_recognized_after_an_unknown_result(faculty: Faculty) -> None:
+    faculty.ask(OTHER_REQUEST, "r2")
+    faculty.advance(RETRY_MS)
+    faculty.receive(CONFLICT)
     faculty.ask()
-    faculty.pass_ms(ANSWER_MS)
+    faculty.advance(ANSWER_MS)
     faculty.ask()
-    assert faculty.hear(NOT_ACTIVE) == []
+    assert faculty.receive(NOT_ACTIVE) == []
     assert faculty.core.ignored["late_refusal"] == 1
-    assert answers(faculty.hear(CONFLICT)) == [("r1", "INVALID", "CONFLICT")]
+    assert answers(faculty.receive(CONFLICT)) == [("r1", "INVALID", "CONFLICT")]
 
 
 def test_ended_requests_are_remembered_up_to_a_bound(faculty: Faculty, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(finished_transactions, "ENDED_MAX", 2)
     for number in (1, 2, 1, 3):
         faculty.ask(REQUEST._replace(transaction_id=f"t{number}"))
-        faculty.pass_ms(RETRY_MS)
-        faculty.hear(DONE._replace(transaction_id=f"t{number}"))
-    first_asked = [
+        faculty.advance(RETRY_MS)
+        faculty.receive(ACCEPTED._replace(transaction_id=f"t{number}"))
+    submitted_classrooms = [
         submit.message.classrooms
         for number in (1, 2, 3)
-        for submit in only(faculty.ask(OTHER._replace(transaction_id=f"t{number}")), SubmitToServer)
+        for submit in only(faculty.ask(OTHER_REQUEST._replace(transaction_id=f"t{number}")), SubmitToServer)
         if isinstance(submit.message, Reserve)
     ]
-    assert first_asked == [7, 8, 7], "those that may still be answered are asked about first, where they are known"
+    assert submitted_classrooms == [7, 8, 7], "remembered requests are resubmitted first"
 
 
-def test_those_who_contradict_are_bounded_too(faculty: Faculty) -> None:
+def test_conflicting_waiters_are_limited_too(faculty: Faculty) -> None:
     faculty.ask()
     for route in range(WAITERS_MAX):
-        assert faculty.ask(OTHER, route) == []
-    assert answers(faculty.ask(OTHER, WAITERS_MAX)) == [(0, "UNKNOWN", None)]
+        assert faculty.ask(OTHER_REQUEST, route) == []
+    assert answers(faculty.ask(OTHER_REQUEST, WAITERS_MAX)) == [(0, "UNKNOWN", None)]
 
 
-def test_the_first_of_too_many_waiters_is_answered_and_the_last_one_joins(faculty: Faculty) -> None:
+def test_oldest_waiter_gets_unknown_when_the_waiter_limit_is_exceeded(faculty: Faculty) -> None:
     faculty.ask(route=0)
     for route in range(1, WAITERS_MAX):
         assert faculty.ask(route=route) == []
     assert answers(faculty.ask(route=WAITERS_MAX)) == [(0, "UNKNOWN", None)]
-    assert [route for route, _, _ in answers(faculty.hear(DONE))] == list(range(1, WAITERS_MAX + 1))
+    assert [route for route, _, _ in answers(faculty.receive(ACCEPTED))] == list(range(1, WAITERS_MAX + 1))
 
 
-def test_more_than_the_bound_in_flight_is_busy() -> None:
+def test_request_beyond_the_in_flight_limit_is_refused_as_busy() -> None:
     faculty = Faculty(in_flight_max=2)
-    faculty.beat()
+    faculty.heartbeat()
     faculty.ask()
     faculty.ask(REQUEST._replace(transaction_id="t2"))
     assert answers(faculty.ask(REQUEST._replace(transaction_id="t3"), "r3")) == [("r3", "UNAVAILABLE", "BUSY")]
@@ -664,7 +694,7 @@ def test_a_malformed_request_is_answered(faculty: Faculty) -> None:
 # --- A21
 
 
-def test_a21_a_new_program_is_durable_before_its_request_leaves(faculty: Faculty) -> None:
+def test_a21_new_program_is_saved_before_its_request_is_submitted(faculty: Faculty) -> None:
     save, submit = faculty.ask(REQUEST._replace(program="Civil"))
     assert isinstance(save, SavePrograms)
     assert json.loads(save.programs.unsaved() or "") == {"next_id": 3, "programs": {"Sistemas": 1, "Civil": 2}}
@@ -675,7 +705,7 @@ def test_a21_a_new_program_is_durable_before_its_request_leaves(faculty: Faculty
 def test_a21_programs_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nodes.rooms.faculty.core.PROGRAMS_MAX", 20)
     faculty = Faculty(programs=ProgramRegistry({f"p{n}": n for n in range(20)}))
-    faculty.beat()
+    faculty.heartbeat()
     assert answers(faculty.ask()) == [("r1", "UNAVAILABLE", "LIMIT_REACHED")]
     assert only(faculty.ask(REQUEST._replace(program="p7")), SubmitToServer) != []
     assert faculty.core.refusals == {"BUSY": 0, "LIMIT_REACHED": 1}
@@ -685,15 +715,15 @@ def test_a21_programs_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_deadline_is_the_earliest_of_retry_silence_and_answer(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.core.deadline() == SILENCE_MS * MS
-    faculty.pass_ms(SILENCE_MS, beats_of=None)
+    faculty.advance(SILENCE_MS, heartbeats_from=None)
     assert faculty.core.deadline() == RETRY_MS * MS
-    faculty.pass_ms(9_000, beats_of=None)
+    faculty.advance(9_000, heartbeats_from=None)
     assert faculty.core.deadline() == ANSWER_MS * MS
 
 
 @pytest.mark.parametrize("name", ["Biología", "\n" * 200])
-def test_who_speaks_for_another_is_told_so_in_words_that_he_can_read(name: str) -> None:
-    """What is written of a long name is longer than the name."""
+def test_forbidden_reply_for_another_programs_name_can_be_decoded(name: str) -> None:
+    """The reason quotes the name, and escaping can make it longer than the limit for text."""
     faculty = Faculty()
     effects = faculty.core.on_request("r1", REQUEST._replace(program=name), faculty.now, speaks_for=17)
     [res] = [effect.res for effect in effects if isinstance(effect, AnswerProgram)]
@@ -702,57 +732,57 @@ def test_who_speaks_for_another_is_told_so_in_words_that_he_can_read(name: str) 
     assert decoded == res
 
 
-# --- why nobody is answered
+# --- reasons for unanswered requests
 
 
 def reasons(effects: list[Effect]) -> list[str | None]:
     return [answer.res.reason for answer in only(effects, AnswerProgram)]
 
 
-def test_what_a_server_waits_for_is_told_to_who_asked() -> None:
-    """It says so itself; that the other one is dead matters no more then."""
+def test_reason_reports_what_a_passive_server_is_waiting_for() -> None:
+    """The server's own explanation takes precedence over the other server being unreachable."""
     faculty = Faculty()
     faculty.core.unreached = {"a": [ENDPOINTS["a"]]}
     faculty.ask()
     faculty.ms = ANSWER_MS
-    faculty.beat("b", active=False, waits_for="the witness does not answer")
+    faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
     [reason] = reasons(faculty.core.tick(faculty.now))
     assert reason == "no active server is known; the witness does not answer"
 
 
-def test_what_a_server_said_before_it_fell_silent_is_no_reason() -> None:
+def test_reason_ignores_the_last_status_of_a_server_that_has_gone_silent() -> None:
     faculty = Faculty()
-    faculty.beat("b", active=False, waits_for="the witness does not answer")
+    faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
     faculty.ask()
     faculty.ms = ANSWER_MS
     faculty.core.unreached = {"b": [ENDPOINTS["b"], "tcp://127.0.0.1:7010"]}
     [reason] = reasons(faculty.core.tick(faculty.now))
-    silent = "server b does not answer at tcp://127.0.0.1:5565 or tcp://127.0.0.1:7010"
-    assert reason == f"no active server is known; {silent}"
+    unreachable_text = "server b does not answer at tcp://127.0.0.1:5565 or tcp://127.0.0.1:7010"
+    assert reason == f"no active server is known; {unreachable_text}"
 
 
-def test_of_who_is_not_followed_nothing_is_said(faculty: Faculty) -> None:
+def test_reason_omits_an_unreachable_server_that_is_not_followed(faculty: Faculty) -> None:
     faculty.core.unreached = {"b": [ENDPOINTS["b"]]}
     faculty.ask()
-    [reason] = reasons(faculty.pass_ms(ANSWER_MS))
+    [reason] = reasons(faculty.advance(ANSWER_MS))
     assert reason == f"no definite result within {ANSWER_MS} ms; retry with the same transaction id"
 
 
-def test_a_program_that_is_known_under_another_spelling_is_named_if_that_is_asked_for() -> None:
+def test_similar_program_name_is_refused_only_if_checks_are_requested() -> None:
     faculty = Faculty()
-    faculty.beat()
+    faculty.heartbeat()
     [answer] = faculty.ask(REQUEST._replace(program="SISTEMAS ", checks=True))
     assert isinstance(answer, AnswerProgram)
     assert (answer.res.status, answer.res.code, answer.res.known) == ("INVALID", "SIMILAR_NAME", "Sistemas")
     assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST._replace(program="SISTEMAS ")))
 
 
-def test_who_asks_again_need_not_have_it_checked_again() -> None:
+def test_retry_without_checks_joins_the_same_request_with_checks() -> None:
     faculty = Faculty()
-    faculty.beat()
+    faculty.heartbeat()
     faculty.ask(REQUEST._replace(checks=True))
     assert faculty.ask(REQUEST, "r2") == [], "it joins the first"
-    faculty.hear(WHOLE)
-    answered = [effect.route for effect in faculty.hear(DONE) if isinstance(effect, AnswerProgram)]
-    assert answered == ["r1", "r2"]
+    faculty.receive(FULL_PROPOSAL)
+    answered_routes = [effect.route for effect in faculty.receive(ACCEPTED) if isinstance(effect, AnswerProgram)]
+    assert answered_routes == ["r1", "r2"]
     assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST, "r3"))

@@ -1,4 +1,4 @@
-"""Both kinds of faculty over real sockets, against servers that follow a script. No process is started."""
+"""Both faculty patterns over real sockets, against scripted servers in this process."""
 
 from __future__ import annotations
 
@@ -31,32 +31,34 @@ from nodes.transport.encoding import Encoding, join, parse
 from nodes.transport.sockets import Context
 from projections.rooms.commands import Answer, Proposal, Reserve
 
-ANYWHERE = "tcp://127.0.0.1:*"
+ANY_PORT = "tcp://127.0.0.1:*"
 FACULTY = principals.faculty(1)
 TIMING = replace(PROFILES["slow"], retry_ms=300)
 Reply = ProgramReply | NoAnswer
 
 
 class ScriptedServer:
-    """Proposes what is asked and accepts what is taken, as long as it is active."""
+    """A server that proposes the requested rooms and accepts every ACK."""
 
     def __init__(self, name: str, context: Context) -> None:
-        self._name = self.speaks_of = name
-        self._router = sockets.request_router(context, ANYWHERE, OPEN)
-        self._pub = sockets.heartbeat_pub(context, ANYWHERE, OPEN)
+        self._name = self.announced_name = name
+        self._router = sockets.request_router(context, ANY_PORT, OPEN)
+        self._pub = sockets.heartbeat_pub(context, ANY_PORT, OPEN)
         self.requests = sockets.bound_endpoint(self._router)
         self.heartbeats = sockets.bound_endpoint(self._pub)
         self.epoch = 1
         self.is_active = False
         self.is_mute = False
-        self.heard: list[Reserve | Answer] = []
+        self.received: list[Reserve | Answer] = []
         self.payloads = 0
         self.peers: set[bytes] = set()
 
     def turn(self) -> None:
-        """Beat, then answer what came."""
-        beat = ServerHeartbeat(self.speaks_of, "primary", self.epoch, 0, self.is_active, self.requests, ("a", "b"))
-        self._pub.send(encode_node_beat(beat))
+        """Publish a heartbeat, then answer the pending requests."""
+        heartbeat = ServerHeartbeat(
+            self.announced_name, "primary", self.epoch, 0, self.is_active, self.requests, ("a", "b")
+        )
+        self._pub.send(encode_node_beat(heartbeat))
         self._router.poll(10)
         for peer, empty, payload in drain(self._router):
             assert empty == b""
@@ -66,23 +68,23 @@ class ScriptedServer:
             answers = [self._answer(message) for message in decoded.messages]
             if not self.is_mute:
                 for frame in join(answers, decoded.encoding):
-                    self._say(peer, frame)
+                    self._send(peer, frame)
 
-    def _say(self, peer: bytes, frame: bytes) -> None:
+    def _send(self, peer: bytes, frame: bytes) -> None:
         try:
             self._router.send_multipart([peer, b"", frame])
-        except zmq.ZMQError as error:  # a REQ peer that asks again has left; what it had asked came all the same
+        except zmq.ZMQError as error:  # a retrying REQ peer has closed its old connection
             if error.errno != zmq.EHOSTUNREACH:
                 raise
 
     def _answer(self, message: object) -> bytes:
         assert isinstance(message, Reserve | Answer)
-        self.heard.append(message)
+        self.received.append(message)
         if isinstance(message, Reserve):
             classrooms = tuple(f"C{n}" for n in range(message.classrooms))
             labs = tuple(f"L{n}" for n in range(message.labs))
             return wire.encode(Proposal(message.transaction_id, classrooms, labs, (), 1), Encoding.MSGPACK)
-        receipt = Receipt(self.epoch, len(self.heard), "ab" * 32, 2)
+        receipt = Receipt(self.epoch, len(self.received), "ab" * 32, 2)
         return wire.encode(
             Res(message.transaction_id, "ACCEPTED", None, self._name, (), (), (), receipt), Encoding.MSGPACK
         )
@@ -92,14 +94,14 @@ class ScriptedServer:
         self._pub.close()
 
 
-class Stage:
+class FacultyHarness:
     """Two scripted servers and one faculty whose loop runs in a thread."""
 
-    def __init__(self, pattern: str, directory: Path, **wrong: str) -> None:
-        """`wrong` are endpoints of server a that the faculty has instead of the right ones."""
+    def __init__(self, pattern: str, directory: Path, **wrong_endpoints: str) -> None:
+        """`wrong_endpoints` replace server a's endpoints in the faculty's configuration."""
         self.context = sockets.context()
         self.a, self.b = ScriptedServer("a", self.context), ScriptedServer("b", self.context)
-        config = self._config(pattern, directory, wrong)
+        config = self._config(pattern, directory, wrong_endpoints)
         uplinks: dict[str, Callable[[FacultyShell], Uplink]] = {
             "async": async_pattern.DealerUplink,
             "lbb": broker_pattern.ReqUplink,
@@ -114,16 +116,16 @@ class Stage:
         self._thread.start()
         self._programs = ThreadPoolExecutor(8)
 
-    def _config(self, pattern: str, directory: Path, wrong: dict[str, str]) -> ClusterConfig:
+    def _config(self, pattern: str, directory: Path, wrong_endpoints: dict[str, str]) -> ClusterConfig:
         config = one_host(directory, cluster_id="c", faculties=1, pattern=pattern, timing=TIMING)
         a, b = config.servers
         return replace(
             config,
             servers=(
-                replace(a, **({"requests": self.a.requests, "heartbeats": self.a.heartbeats} | wrong)),
+                replace(a, **({"requests": self.a.requests, "heartbeats": self.a.heartbeats} | wrong_endpoints)),
                 replace(b, requests=self.b.requests, heartbeats=self.b.heartbeats),
             ),
-            faculties=(replace(config.faculties[0], endpoint=ANYWHERE),),
+            faculties=(replace(config.faculties[0], endpoint=ANY_PORT),),
         )
 
     def ask(self, transaction_id: str, encoding: Encoding = Encoding.MSGPACK) -> Future[Reply]:
@@ -139,9 +141,9 @@ class Stage:
             encoding=encoding,
         )
 
-    def play_until(self, fact: Callable[[], object]) -> None:
-        """Let the servers go on until it is so (pytest's own time limit ends a wait in vain)."""
-        while not fact():
+    def run_until(self, condition: Callable[[], object]) -> None:
+        """Run the servers until the condition holds. pytest's timeout limits the wait."""
+        while not condition():
             self.a.turn()
             self.b.turn()
 
@@ -157,10 +159,10 @@ class Stage:
 
 
 @pytest.fixture(params=["async", "lbb"])
-def stage(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Stage]:
-    made = Stage(request.param, tmp_path)
-    yield made
-    made.close()
+def harness(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[FacultyHarness]:
+    new_harness = FacultyHarness(request.param, tmp_path)
+    yield new_harness
+    new_harness.close()
 
 
 def result(future: Future[Reply]) -> Res:
@@ -170,187 +172,188 @@ def result(future: Future[Reply]) -> Res:
 
 
 @pytest.mark.parametrize("encoding", Encoding)
-def test_a_program_gets_its_result_in_the_encoding_it_speaks(stage: Stage, encoding: Encoding) -> None:
-    stage.a.is_active = True
-    reply = stage.ask("t1", encoding)
-    stage.play_until(reply.done)
+def test_program_gets_its_result_in_either_encoding(harness: FacultyHarness, encoding: Encoding) -> None:
+    harness.a.is_active = True
+    reply = harness.ask("t1", encoding)
+    harness.run_until(reply.done)
     assert result(reply).status == "ACCEPTED"
-    assert stage.a.heard == [Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2), Answer("t1", 1, True)]
-    assert stage.shell.status()["follows"] == "a"
-    assert len(stage.a.peers) == 1
+    assert harness.a.received == [Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2), Answer("t1", 1, True)]
+    assert harness.shell.status()["follows"] == "a"
+    assert len(harness.a.peers) == 1
 
 
-def test_many_programs_at_once_each_get_their_own_result(stage: Stage) -> None:
-    stage.a.is_active = True
-    replies = {f"t{n}": stage.ask(f"t{n}") for n in range(8)}
-    stage.play_until(lambda: all(reply.done() for reply in replies.values()))
+def test_many_programs_at_once_each_get_their_own_result(harness: FacultyHarness) -> None:
+    harness.a.is_active = True
+    replies = {f"t{n}": harness.ask(f"t{n}") for n in range(8)}
+    harness.run_until(lambda: all(reply.done() for reply in replies.values()))
     assert [result(reply).transaction_id for reply in replies.values()] == list(replies)
-    expected_peers = {"async": 1, "lbb": 8}[stage.shell.status()["pattern"]]
-    assert len(stage.a.peers) == expected_peers
+    expected_peers = {"async": 1, "lbb": 8}[harness.shell.status()["pattern"]]
+    assert len(harness.a.peers) == expected_peers
 
 
-def test_a06_a_lost_server_is_replaced_in_the_middle_of_a_transaction(stage: Stage) -> None:
-    stage.a.is_active = stage.a.is_mute = True
-    reply = stage.ask("t1")
-    stage.play_until(lambda: stage.a.heard)
-    stage.a.is_active, stage.b.is_active, stage.b.epoch = False, True, 2
-    stage.play_until(reply.done)
+def test_a06_a_lost_server_is_replaced_in_the_middle_of_a_transaction(harness: FacultyHarness) -> None:
+    harness.a.is_active = harness.a.is_mute = True
+    reply = harness.ask("t1")
+    harness.run_until(lambda: harness.a.received)
+    harness.a.is_active, harness.b.is_active, harness.b.epoch = False, True, 2
+    harness.run_until(reply.done)
     assert result(reply).reason == "b"
-    assert {message.transaction_id for message in stage.b.heard} == {"t1"}
-    assert stage.shell.core.server_changes == 1
+    assert {message.transaction_id for message in harness.b.received} == {"t1"}
+    assert harness.shell.core.server_changes == 1
 
 
-def test_a_faculty_that_nobody_asks_sleeps_and_yet_asks_the_new_server_first(
-    stage: Stage, monkeypatch: pytest.MonkeyPatch
+def test_idle_faculty_sleeps_but_sends_its_next_request_to_the_new_primary(
+    harness: FacultyHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    turns, act = Counter[str](), stage.shell.on_turn
+    turns, real_on_turn = Counter[str](), harness.shell.on_turn
 
     def on_turn(now: ClockReading) -> None:
         turns["all"] += 1
-        act(now)
+        real_on_turn(now)
 
     def is_asleep() -> bool:
-        before = turns["all"]
+        turns_before = turns["all"]
         for _ in range(5):
-            stage.a.turn()
-        return turns["all"] == before
+            harness.a.turn()
+        return turns["all"] == turns_before
 
-    monkeypatch.setattr(stage.shell, "on_turn", on_turn)
-    stage.a.is_active = True
-    stage.play_until(is_asleep)
-    stage.a.is_active, stage.b.is_active, stage.b.epoch = False, True, 2
-    stage.b.turn()
-    reply = stage.ask("t1")
-    stage.play_until(reply.done)
+    monkeypatch.setattr(harness.shell, "on_turn", on_turn)
+    harness.a.is_active = True
+    harness.run_until(is_asleep)
+    harness.a.is_active, harness.b.is_active, harness.b.epoch = False, True, 2
+    harness.b.turn()
+    reply = harness.ask("t1")
+    harness.run_until(reply.done)
     assert result(reply).reason == "b"
-    assert stage.a.heard == []
+    assert harness.a.received == []
 
 
-def test_a_server_that_speaks_for_another_one_is_not_believed(stage: Stage) -> None:
-    """CP11: it would send everybody to a server that does not lead, or away from one that does."""
-    stage.a.is_active, stage.a.speaks_of = True, "b"
-    ignored = stage.shell.metrics.ignored
-    stage.play_until(lambda: ignored["not_its_own"])
-    assert stage.shell.status()["follows"] is None
-    stage.a.speaks_of = "a"
-    stage.play_until(lambda: stage.shell.status()["follows"] == "a")
+def test_heartbeat_under_another_servers_name_is_ignored(harness: FacultyHarness) -> None:
+    """CP11: a forged heartbeat could direct faculties to a passive server, or away from the primary."""
+    harness.a.is_active, harness.a.announced_name = True, "b"
+    ignored = harness.shell.metrics.ignored
+    harness.run_until(lambda: ignored["not_its_own"])
+    assert harness.shell.status()["follows"] is None
+    harness.a.announced_name = "a"
+    harness.run_until(lambda: harness.shell.status()["follows"] == "a")
 
 
-def test_a_server_that_does_not_answer_is_asked_again_with_the_same_id(stage: Stage) -> None:
-    stage.a.is_active = stage.a.is_mute = True
-    reply = stage.ask("t1")
-    stage.play_until(lambda: len(stage.a.heard) >= 2)
-    stage.a.is_mute = False
-    stage.play_until(reply.done)
+def test_a_server_that_does_not_answer_is_asked_again_with_the_same_id(harness: FacultyHarness) -> None:
+    harness.a.is_active = harness.a.is_mute = True
+    reply = harness.ask("t1")
+    harness.run_until(lambda: len(harness.a.received) >= 2)
+    harness.a.is_mute = False
+    harness.run_until(reply.done)
     assert result(reply).status == "ACCEPTED"
-    assert {message.transaction_id for message in stage.a.heard} == {"t1"}
+    assert {message.transaction_id for message in harness.a.received} == {"t1"}
 
 
-def test_a21_the_programs_number_is_on_disk_before_the_server_hears_of_it(stage: Stage, tmp_path: Path) -> None:
-    stage.a.is_active = True
-    reply = stage.ask("t1")
-    stage.play_until(lambda: stage.a.heard)
-    saved = json.loads((tmp_path / "faculty-1" / "programs.json").read_text())
-    assert saved["programs"] == {"Sistemas": 1}
-    stage.play_until(reply.done)
+def test_a21_program_id_is_saved_before_the_server_receives_it(harness: FacultyHarness, tmp_path: Path) -> None:
+    harness.a.is_active = True
+    reply = harness.ask("t1")
+    harness.run_until(lambda: harness.a.received)
+    saved_registry = json.loads((tmp_path / "faculty-1" / "programs.json").read_text())
+    assert saved_registry["programs"] == {"Sistemas": 1}
+    harness.run_until(reply.done)
 
 
 @pytest.mark.parametrize("garbage", [b"", b"{", b"\xc1\xc1", b"[1, 2]", b'{"programa": 1}'])
-def test_a_malformed_request_is_answered_invalid_and_nothing_stops(stage: Stage, garbage: bytes) -> None:
-    req = sockets.request_req(stage.context, stage.shell.endpoint, FACULTY, OPEN)
+def test_a_malformed_request_is_answered_invalid_and_nothing_stops(harness: FacultyHarness, garbage: bytes) -> None:
+    req = sockets.request_req(harness.context, harness.shell.endpoint, FACULTY, OPEN)
     req.send(garbage)
     assert req.poll(60_000), "it is answered without any server"
     answer = parse(req.recv()).items[0]
     assert (answer["status"], answer["code"]) == ("INVALID", "BAD_FIELD")
     req.close()
-    stage.a.is_active = True
-    reply = stage.ask("t1")
-    stage.play_until(reply.done)
+    harness.a.is_active = True
+    reply = harness.ask("t1")
+    harness.run_until(reply.done)
     assert result(reply).status == "ACCEPTED"
 
 
-def test_what_comes_together_leaves_together(tmp_path: Path) -> None:
-    """The asynchronous pattern sends what one turn gathered as one array."""
-    stage = Stage("async", tmp_path)
+def test_async_faculty_sends_pending_requests_in_one_payload(tmp_path: Path) -> None:
+    harness = FacultyHarness("async", tmp_path)
     try:
-        replies = [stage.ask(f"t{n}") for n in range(8)]  # they wait for an active server …
-        stage.play_until(lambda: stage.shell.core.in_flight == 8)
-        stage.a.is_active = True  # … and its first beat sends them all
-        stage.play_until(lambda: stage.a.heard)
-        assert (len(stage.a.heard), stage.a.payloads) == (8, 1)
-        stage.play_until(lambda: all(reply.done() for reply in replies))
+        replies = [harness.ask(f"t{n}") for n in range(8)]  # they wait for an active server …
+        harness.run_until(lambda: harness.shell.core.in_flight == 8)
+        harness.a.is_active = True  # … and its first heartbeat sends them all
+        harness.run_until(lambda: harness.a.received)
+        assert (len(harness.a.received), harness.a.payloads) == (8, 1)
+        harness.run_until(lambda: all(reply.done() for reply in replies))
     finally:
-        stage.close()
+        harness.close()
 
 
 def test_a_req_faculty_opens_no_more_connections_than_its_bound(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    class Narrow(broker_pattern.ReqUplink):
+    class TwoConnectionUplink(broker_pattern.ReqUplink):
         def __init__(self, shell: FacultyShell) -> None:
             super().__init__(shell, connections_max=2)
 
-    monkeypatch.setattr(broker_pattern, "ReqUplink", Narrow)
-    stage = Stage("lbb", tmp_path)
+    monkeypatch.setattr(broker_pattern, "ReqUplink", TwoConnectionUplink)
+    harness = FacultyHarness("lbb", tmp_path)
     try:
-        stage.a.is_active = stage.a.is_mute = True
-        replies = [stage.ask(f"t{n}") for n in range(8)]
-        stage.play_until(lambda: len(stage.a.heard) >= 2)
-        assert len(stage.a.peers) == 2
-        stage.a.is_mute = False
-        stage.play_until(lambda: all(reply.done() for reply in replies))
+        harness.a.is_active = harness.a.is_mute = True
+        replies = [harness.ask(f"t{n}") for n in range(8)]
+        harness.run_until(lambda: len(harness.a.received) >= 2)
+        assert len(harness.a.peers) == 2
+        harness.a.is_mute = False
+        harness.run_until(lambda: all(reply.done() for reply in replies))
         assert {result(reply).status for reply in replies} == {"ACCEPTED"}
     finally:
-        stage.close()
+        harness.close()
 
 
-def test_a_result_for_a_program_that_left_is_counted(stage: Stage) -> None:
-    stage.a.is_active = True
-    gone = stage.shell.metrics.ignored
-    asked = 0
-    while not gone["program_gone"]:  # the router may notice a little later than the program leaves
-        asked += 1
-        stage.a.is_mute = True
-        req = sockets.request_req(stage.context, stage.shell.endpoint, FACULTY, OPEN)
-        req.send(wire.encode(ProgramRequest("Sistemas", 7, 2, None, f"t{asked}"), Encoding.JSON))
-        stage.play_until(lambda: stage.shell.core.in_flight)
+def test_a_result_for_a_program_that_left_is_counted(harness: FacultyHarness) -> None:
+    harness.a.is_active = True
+    ignored = harness.shell.metrics.ignored
+    request_count = 0
+    while not ignored["program_gone"]:  # the router may notice a little later than the program leaves
+        request_count += 1
+        harness.a.is_mute = True
+        req = sockets.request_req(harness.context, harness.shell.endpoint, FACULTY, OPEN)
+        req.send(wire.encode(ProgramRequest("Sistemas", 7, 2, None, f"t{request_count}"), Encoding.JSON))
+        harness.run_until(lambda: harness.shell.core.in_flight)
         req.close()
-        stage.a.is_mute = False
-        stage.play_until(lambda: not stage.shell.core.in_flight)
-    assert stage.shell.core.results["ACCEPTED"] == asked
+        harness.a.is_mute = False
+        harness.run_until(lambda: not harness.shell.core.in_flight)
+    assert harness.shell.core.results["ACCEPTED"] == request_count
 
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 @pytest.mark.parametrize(
     ("address", "status"), [("requests", "UNKNOWN"), ("heartbeats", "UNAVAILABLE")], ids=["requests", "heartbeats"]
 )
-def test_a_server_with_a_wrong_address_is_named_with_it(
+def test_error_names_the_unreachable_address_of_a_server(
     tmp_path: Path, pattern: str, address: str, status: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("nodes.rooms.faculty.unreachable_servers.SILENT_US", 1_000)
     monkeypatch.setattr(f"{__name__}.TIMING", replace(TIMING, answer_ms=1_000))
-    with tcp.socket() as bound:
-        bound.bind(("127.0.0.1", 0))  # the port is taken, and nobody listens
-        wrong = f"tcp://127.0.0.1:{bound.getsockname()[1]}"
-        stage = Stage(pattern, tmp_path, **{address: wrong})
+    with tcp.socket() as reserved_socket:
+        reserved_socket.bind(("127.0.0.1", 0))  # reserve the port without listening
+        wrong_endpoint = f"tcp://127.0.0.1:{reserved_socket.getsockname()[1]}"
+        harness = FacultyHarness(pattern, tmp_path, **{address: wrong_endpoint})
         try:
-            stage.a.is_active = True
-            stage.play_until(lambda: stage.shell.status()["unreached"] == {"a": [wrong]})
-            reply = stage.ask("t1")
-            stage.play_until(reply.done)
+            harness.a.is_active = True
+            harness.run_until(lambda: harness.shell.status()["unreached"] == {"a": [wrong_endpoint]})
+            reply = harness.ask("t1")
+            harness.run_until(reply.done)
             assert result(reply).status == status
-            assert f"server a does not answer at {wrong}" in str(result(reply).reason)
+            assert f"server a does not answer at {wrong_endpoint}" in str(result(reply).reason)
         finally:
-            stage.close()
+            harness.close()
 
 
-def test_a_server_that_answers_again_is_unreached_no_longer(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_server_is_no_longer_listed_as_unreached_once_it_responds(
+    harness: FacultyHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("nodes.rooms.faculty.unreachable_servers.SILENT_US", 1_000)
-    unreached = lambda: stage.shell.status()["unreached"]  # noqa: E731 - shorter than a function
+    unreached = lambda: harness.shell.status()["unreached"]  # noqa: E731 - shorter than a function
     while "a" not in unreached():
-        stage.b.turn()
-    assert unreached()["a"] == [stage.a.heartbeats]
-    stage.play_until(lambda: not unreached())
+        harness.b.turn()
+    assert unreached()["a"] == [harness.a.heartbeats]
+    harness.run_until(lambda: not unreached())
 
 
 @pytest.mark.parametrize(

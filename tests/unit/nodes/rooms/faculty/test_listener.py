@@ -1,4 +1,4 @@
-"""A faculty's door for programs, on real sockets with keys: what becomes of a key that is revoked meanwhile."""
+"""A faculty's listener for programs, on real sockets, when a key is revoked during a request."""
 
 from __future__ import annotations
 
@@ -29,24 +29,24 @@ from projections.rooms.commands import Answer, Reserve
 FACULTY, PROGRAM = principals.faculty(1), principals.program(1, 1)
 
 
-class Unheard:
-    """An uplink to servers of which none is there."""
+class NullUplink:
+    """An uplink without any servers."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
         raise AssertionError("no server is followed")
 
     def abandon(self, transaction_id: str) -> None:
-        """Nothing was sent."""
+        """Do nothing."""
 
     def flush(self) -> None:
-        """Nothing waits."""
+        """Do nothing."""
 
     def close(self) -> None:
-        """There is no socket."""
+        """Do nothing."""
 
 
-class House:
-    """A faculty whose turns are taken by hand; it is its loop's participant, and only reads."""
+class FacultyHarness:
+    """A faculty whose turns the test runs explicitly. Its event loop only reads requests into the queue."""
 
     def __init__(self, directory: Path) -> None:
         config = one_host(directory, cluster_id="c", faculties=1, base_port=free_base_port())
@@ -57,20 +57,20 @@ class House:
         self.security = CurveSecurity(self.keys, FACULTY, "ab")
         self.authenticator = Authenticator(self.security, self.loop, self.context, ROLES)
         self.shell = FacultyShell(
-            config, config.faculty(1), "async", self.loop, self.context, self.authenticator, lambda shell: Unheard()
+            config, config.faculty(1), "async", self.loop, self.context, self.authenticator, lambda shell: NullUplink()
         )
-        self.made: list[Socket] = []
+        self.clients: list[Socket] = []
 
     def deadline(self) -> None:
         return None
 
     def on_turn(self, now: ClockReading) -> None:
-        """Nothing is admitted."""
+        """Leave received requests queued until `turn` is called."""
 
     def ask(self) -> Socket:
-        """It waits at the door."""
+        """Send a request and wait until it is queued."""
         peer = sockets.request_req(self.programs, self.shell.endpoint, FACULTY, CurveSecurity(self.keys, PROGRAM, "ab"))
-        self.made.append(peer)
+        self.clients.append(peer)
         request = ProgramRequest("Sistemas", 1, 0, None, "t")
         peer.send(wire.encode(request, Encoding.MSGPACK), zmq.NOBLOCK)
         while not self.shell._backlogs.queues.bytes:
@@ -82,16 +82,16 @@ class House:
         self.shell.on_turn(ClockReading(now.boot_us + later_us, now.wall_us + later_us))
 
     def revoke(self) -> None:
-        """As the authenticator does when it is time."""
+        """Revoke the program's key, as the authenticator's periodic refresh would."""
         remove_allowed(self.keys, PROGRAM)
         self.security.allow_list.refresh()
         self.shell._programs.end_revoked()
 
-    def refused(self) -> int:
+    def revoked_count(self) -> int:
         return self.authenticator.refusals.counts[PROGRAMS, rejection_log.REVOKED]
 
     def close(self) -> None:
-        for socket in self.made:
+        for socket in self.clients:
             socket.close()
         self.shell.close()
         self.authenticator.close()
@@ -101,26 +101,26 @@ class House:
 
 
 @pytest.fixture
-def house(tmp_path: Path) -> Iterator[House]:
-    house = House(tmp_path)
-    yield house
-    house.close()
+def harness(tmp_path: Path) -> Iterator[FacultyHarness]:
+    harness = FacultyHarness(tmp_path)
+    yield harness
+    harness.close()
 
 
-def test_what_a_program_asked_whose_key_was_revoked_while_it_waited_is_not_carried_out(house: House) -> None:
-    house.ask()
-    house.revoke()
-    house.turn()
-    assert house.shell.core.in_flight == 0
-    assert house.refused() == 1
+def test_queued_request_of_a_revoked_key_is_not_executed(harness: FacultyHarness) -> None:
+    harness.ask()
+    harness.revoke()
+    harness.turn()
+    assert harness.shell.core.in_flight == 0
+    assert harness.revoked_count() == 1
 
 
-def test_an_answer_to_a_key_that_was_revoked_is_not_said(house: House) -> None:
-    peer = house.ask()
-    house.turn()
-    assert house.shell.core.in_flight == 1
-    house.revoke()
-    house.turn(later_us=3_600_000_000)
-    assert house.shell.core.in_flight == 0
-    assert house.refused() == 1
+def test_reply_to_a_revoked_key_is_not_sent(harness: FacultyHarness) -> None:
+    peer = harness.ask()
+    harness.turn()
+    assert harness.shell.core.in_flight == 1
+    harness.revoke()
+    harness.turn(later_us=3_600_000_000)
+    assert harness.shell.core.in_flight == 0
+    assert harness.revoked_count() == 1
     assert not peer.poll(100)

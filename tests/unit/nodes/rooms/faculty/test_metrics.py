@@ -1,4 +1,4 @@
-"""What Prometheus reads of a faculty."""
+"""The Prometheus metrics of a faculty."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest
 
 
-def test_every_label_value_is_there_from_the_start_and_histograms_add_up() -> None:
+def test_every_label_value_is_exported_from_the_start_and_histograms_accumulate() -> None:
     settings = FacultySettings(3, "Ingeniería", "2025-2", {}, 1, 1, 1)
     core = FacultyCore(settings, ProgramRegistry(), lambda: "t")
     metrics = FacultyMetrics(core, 3, "lbb", ("not_a_map",))

@@ -1,4 +1,4 @@
-"""What a faculty makes of a program that floods it, without sockets."""
+"""How a faculty queues the requests of a flooding program, without sockets."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ GENEROUS = RateLimits(in_flight_max=IN_FLIGHT_MAX)
 
 
 class Programs:
-    """Programs in front of one faculty that follows a server which has not answered yet."""
+    """The program queues of a faculty whose server has not answered yet."""
 
     def __init__(self, limits: RateLimits = GENEROUS, pattern: str = "async") -> None:
-        drawn = count()
+        id_counter = count()
         settings = FacultySettings(3, "Ingeniería", "2026-1", ENDPOINTS, 10**6, 10**7, 10**6)
-        self.core = FacultyCore(settings, ProgramRegistry({"Sistemas": 1}), lambda: f"drawn-{next(drawn)}")
+        self.core = FacultyCore(settings, ProgramRegistry({"Sistemas": 1}), lambda: f"drawn-{next(id_counter)}")
         self.core.on_beat(ServerHeartbeat("a", "primary", 1, 0, True, ENDPOINTS["a"], ("a",)), NOW)
         self.ignored = Counter({BACKLOG_FULL: 0, "not_encoded": 0})
         self.revoked: set[bytes] = set()
@@ -49,29 +49,29 @@ class Programs:
         self.submitted: list[str] = []
         self.answers: list[tuple[Hashable, Res]] = []
 
-    def ask(self, who: str, *transaction_ids: str) -> None:
+    def ask(self, sender: str, *transaction_ids: str) -> None:
         for transaction_id in transaction_ids:
             request = ProgramRequest("Sistemas", 1, 0, None, transaction_id)
-            self.come(who, wire.encode(request, Encoding.MSGPACK))
+            self.enqueue(sender, wire.encode(request, Encoding.MSGPACK))
 
-    def come(self, who: str, payload: bytes) -> None:
-        self.carry_out(self.backlogs.on_payload(who.encode(), who, None, payload, self.now))
+    def enqueue(self, sender: str, payload: bytes) -> None:
+        self.apply_effects(self.backlogs.on_payload(sender.encode(), sender, None, payload, self.now))
 
     def turn(self) -> None:
-        self.carry_out(self.backlogs.admit(self.now))
+        self.apply_effects(self.backlogs.admit(self.now))
 
-    def turns(self) -> None:
-        """As many as can do anything now."""
+    def run_turns(self) -> None:
+        """Run turns until no more work is due."""
         self.turn()
         while self.backlogs.queues.next_turn_us == self.now.boot_us:
             self.turn()
 
-    def wait(self) -> None:
-        """Longer than anybody waits."""
+    def wait_past_timeout(self) -> None:
+        """Advance past the maximum queueing time."""
         self.now = ClockReading(self.now.boot_us + WAIT_US_MAX + 1, 0)
-        self.turns()
+        self.run_turns()
 
-    def carry_out(self, effects: list[Effect]) -> None:
+    def apply_effects(self, effects: list[Effect]) -> None:
         for effect in effects:
             match effect:
                 case SubmitToServer(transaction_id):
@@ -86,7 +86,7 @@ def programs() -> Programs:
     return Programs()
 
 
-def test_who_floods_does_not_hold_up_another_program(programs: Programs) -> None:
+def test_flooding_program_does_not_delay_another_program(programs: Programs) -> None:
     programs.ask("flooder", *(f"f{number}" for number in range(1_000)))
     programs.turn()
     assert len(programs.submitted) == TURN_REQUESTS_MAX
@@ -96,74 +96,74 @@ def test_who_floods_does_not_hold_up_another_program(programs: Programs) -> None
 
 
 @pytest.mark.parametrize("pattern", UNDER_WAY_MAX)
-def test_what_a_server_has_no_room_for_is_told_busy_in_the_end(pattern: str) -> None:
+def test_requests_beyond_the_in_flight_limit_time_out_as_busy(pattern: str) -> None:
     programs = Programs(pattern=pattern)
-    for who in range(4):
-        programs.ask(f"flooder {who}", *(f"{who}/{number}" for number in range(QUEUE_MESSAGES_MAX)))
-    programs.turns()
+    for sender in range(4):
+        programs.ask(f"flooder {sender}", *(f"{sender}/{number}" for number in range(QUEUE_MESSAGES_MAX)))
+    programs.run_turns()
     assert programs.core.in_flight == UNDER_WAY_MAX[pattern]
     assert not programs.answers
-    programs.wait()
-    told = Counter((res.status, res.code) for _, res in programs.answers)
-    assert told == {("UNAVAILABLE", "BUSY"): 4 * QUEUE_MESSAGES_MAX - programs.core.in_flight}
+    programs.wait_past_timeout()
+    result_counts = Counter((res.status, res.code) for _, res in programs.answers)
+    assert result_counts == {("UNAVAILABLE", "BUSY"): 4 * QUEUE_MESSAGES_MAX - programs.core.in_flight}
 
 
-def test_who_was_answered_has_room_again() -> None:
+def test_answered_request_frees_an_in_flight_slot() -> None:
     programs = Programs(RateLimits(in_flight_max=2))
     programs.ask("a", "t1", "t2", "t3")
-    programs.turns()
-    assert programs.backlogs.queues.next_turn_us is not None, "one waits"
-    programs.wait()
+    programs.run_turns()
+    assert programs.backlogs.queues.next_turn_us is not None, "one request is still queued"
+    programs.wait_past_timeout()
     assert [(res.transaction_id, res.status) for _, res in programs.answers] == [("t3", "UNAVAILABLE")]
     denied = Res("t1", "DENIED", "NOT_ENOUGH_ROOMS")
-    programs.carry_out(programs.core.on_server_message("a", denied, NOW))
+    programs.apply_effects(programs.core.on_server_message("a", denied, NOW))
     programs.ask("a", "t4", "t5")
-    programs.turns()
+    programs.run_turns()
     assert programs.submitted == ["t1", "t2", "t4"]
-    programs.carry_out(programs.core.on_server_message("a", denied._replace(transaction_id="t2"), programs.now))
-    programs.turns()
+    programs.apply_effects(programs.core.on_server_message("a", denied._replace(transaction_id="t2"), programs.now))
+    programs.run_turns()
     assert programs.submitted == ["t1", "t2", "t4", "t5"]
 
 
-def test_while_no_server_is_followed_nobody_waits_in_a_row(programs: Programs) -> None:
+def test_queued_requests_are_admitted_while_no_server_is_followed(programs: Programs) -> None:
     programs.now = ClockReading(10**6 - 1, 0)
     for number in range(UNDER_WAY_MAX["async"] * 2):
         programs.ask("a", f"t{number}")
-    programs.turns()
+    programs.run_turns()
     assert programs.core.in_flight == UNDER_WAY_MAX["async"]
     programs.now = ClockReading(10**6 + 1, 0)
-    programs.carry_out(programs.core.tick(programs.now))
+    programs.apply_effects(programs.core.tick(programs.now))
     assert programs.core.follows is None
-    programs.turns()
+    programs.run_turns()
     assert programs.core.in_flight == UNDER_WAY_MAX["async"] * 2
 
 
-def test_nothing_is_done_of_what_waits_of_a_key_that_was_revoked(programs: Programs) -> None:
+def test_queued_requests_of_a_revoked_key_are_dropped(programs: Programs) -> None:
     programs.ask("revoked", "t1", "t2")
     programs.ask("other", "t3")
     programs.revoked.add(b"revoked")
-    programs.turns()
+    programs.run_turns()
     assert programs.submitted == ["t3"]
     assert not programs.answers
 
 
-def test_what_is_malformed_is_answered_even_beyond_the_share() -> None:
+def test_malformed_request_is_answered_even_beyond_the_in_flight_limit() -> None:
     programs = Programs(RateLimits(in_flight_max=1))
     programs.ask("a", "t1")
-    programs.come("a", b"{}")
-    programs.come("a", b"\xc1")
-    programs.turns()
-    programs.wait()
+    programs.enqueue("a", b"{}")
+    programs.enqueue("a", b"\xc1")
+    programs.run_turns()
+    programs.wait_past_timeout()
     assert [res.status for _, res in programs.answers] == ["INVALID", "INVALID"]
     assert programs.ignored["not_encoded"] == 1
 
 
-def test_of_what_exceeds_a_queue_a_little_is_told_busy_and_the_rest_is_counted(programs: Programs) -> None:
+def test_queue_overflow_gets_a_few_busy_replies_and_the_rest_is_counted(programs: Programs) -> None:
     payload = wire.encode(ProgramRequest("Sistemas", 1, 0, None, "t"), Encoding.MSGPACK)
     for _ in range(QUEUE_MESSAGES_MAX + REFUSALS_MAX + 3):
-        programs.come("flooder", payload)
+        programs.enqueue("flooder", payload)
     assert (len(programs.answers), programs.ignored[BACKLOG_FULL]) == (REFUSALS_MAX, 3)
-    assert {(who, res.code) for who, res in programs.answers} == {("flooder", "BUSY")}
+    assert {(sender, res.code) for sender, res in programs.answers} == {("flooder", "BUSY")}
     assert programs.backlogs.refused == REFUSALS_MAX + 3
 
 

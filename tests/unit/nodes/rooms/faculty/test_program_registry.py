@@ -21,70 +21,70 @@ from tests.unit.ops.command import REPOSITORY
 FORMAT_2 = REPOSITORY / "tests/replay/registries/format-2.json.gz"
 
 
-def test_numbers_are_kept_and_never_given_twice(tmp_path: Path) -> None:
+def test_program_ids_persist_and_are_never_reused(tmp_path: Path) -> None:
     program_registry.create(tmp_path / "faculty-1")
     programs = program_registry.load(tmp_path / "faculty-1")
     assert programs.register("Sistemas") == 1
     program_registry.save(tmp_path / "faculty-1", programs.to_json())
-    again = program_registry.load(tmp_path / "faculty-1")
-    assert again.id_of("Sistemas") == 1
-    assert again.register("Economía") == 2
-    program_registry.save(tmp_path / "faculty-1", again.to_json())
+    reloaded = program_registry.load(tmp_path / "faculty-1")
+    assert reloaded.id_of("Sistemas") == 1
+    assert reloaded.register("Economía") == 2
+    program_registry.save(tmp_path / "faculty-1", reloaded.to_json())
     assert program_registry.load(tmp_path / "faculty-1").id_of("Economía") == 2
     program_registry.create(tmp_path / "faculty-1")
     assert program_registry.load(tmp_path / "faculty-1").id_of("Economía") == 2
     assert [path.name for path in (tmp_path / "faculty-1").iterdir()] == [FILE_NAME]
 
 
-def test_who_lost_the_file_gives_no_number_again(tmp_path: Path) -> None:
-    """The servers would go on calling it by the name that it was given to first."""
-    lives = [program_registry.load(tmp_path) for _ in range(20)]
-    for programs in lives:
+def test_faculty_that_lost_its_registry_does_not_reuse_ids(tmp_path: Path) -> None:
+    """The servers would keep showing a reused id under its first program's name."""
+    registries = [program_registry.load(tmp_path) for _ in range(20)]
+    for programs in registries:
         programs.adopt({1: "Civil"})
-    assert all(programs.id_of("Civil") == 1 for programs in lives), "what the configuration names keeps its number"
-    given = [{programs.register(f"P{number}") for number in range(1_000)} for programs in lives[:3]]
-    assert not set.intersection(*given)
-    firsts = {min(numbers) for numbers in given} | {programs.register("Zeta") for programs in lives[3:]}
-    assert len(firsts) == len(lives)
-    assert min(firsts) > PROGRAMS_MAX, "nor one of the first life"
-    assert max(max(numbers) for numbers in given) <= ID_MAX
+    assert all(programs.id_of("Civil") == 1 for programs in registries), "a configured program keeps its id"
+    assigned_ids = [{programs.register(f"P{number}") for number in range(1_000)} for programs in registries[:3]]
+    assert not set.intersection(*assigned_ids)
+    first_ids = {min(numbers) for numbers in assigned_ids} | {programs.register("Zeta") for programs in registries[3:]}
+    assert len(first_ids) == len(registries)
+    assert min(first_ids) > PROGRAMS_MAX, "ids must not overlap those of the lost file"
+    assert max(max(numbers) for numbers in assigned_ids) <= ID_MAX
 
 
-def test_the_file_is_made_with_a_new_configuration_and_never_again(tmp_path: Path) -> None:
+def test_registry_file_is_created_only_with_a_new_configuration(tmp_path: Path) -> None:
     config = prepare(tmp_path, faculties=1, overrides={})
     file = config.faculty(1).data / FILE_NAME
     file.unlink()
     prepare(tmp_path, overrides={})
     initialise(config)
-    assert not file.exists(), "numbers may have been given from the one that was there"
+    assert not file.exists(), "the lost file may already have assigned ids"
 
 
 @pytest.mark.parametrize("next_id", [5_000, 1_000_005_000])
-def test_numbers_that_are_configured_move_nobody_elses(next_id: int) -> None:
-    """Those of an earlier life may be: what was given beside them then is not known."""
+def test_configured_ids_are_skipped_without_moving_the_next_id(next_id: int) -> None:
+    """A configured id may be from a lost registry, so the ids after it may already be in use."""
     programs = ProgramRegistry(next_id=next_id)
     programs.adopt({1_000_000_009: "Civil", next_id: "Industrial"})
     assert programs.register("Nueva") == next_id + 1
-    again = ProgramRegistry.from_json(programs.to_json())
-    assert again.register("Otra") == next_id + 2
+    reloaded = ProgramRegistry.from_json(programs.to_json())
+    assert reloaded.register("Otra") == next_id + 2
 
 
-def test_programs_with_a_code_get_numbers_that_nobody_else_has() -> None:
+def test_programs_configured_by_code_get_unused_ids() -> None:
     programs = ProgramRegistry({"CIT2 Álgebra": 1}, next_id=2)
     programs.adopt({"CIT1": "CIT1 Física", "CIT2": "CIT2 Álgebra", 2: "Derecho"})
     assert [programs.id_of(name) for name in ("CIT1 Física", "CIT2 Álgebra", "Derecho")] == [3, 1, 2]
 
 
-def test_configured_numbers_stand_unless_they_contradict_what_was_given() -> None:
+def test_configured_ids_are_used_unless_they_conflict_with_assigned_ones() -> None:
     programs = ProgramRegistry({"Sistemas": 1}, next_id=5)
     programs.adopt({1: "Civil", 7: "Industrial", 9: "Sistemas"})
     assert programs.id_of("Sistemas") == 1
     assert programs.id_of("Industrial") == 7
     assert programs.id_of("Civil") == 5
-    assert [programs.register(f"Nueva {n}") for n in range(4)] == [6, 8, 10, 11], "what is configured is nobody else's"
+    assert [programs.register(f"Nueva {n}") for n in range(4)] == [6, 8, 10, 11], "configured ids are skipped"
 
 
-def test_whose_configured_number_is_another_ones_is_told(tmp_path: Path) -> None:
+def test_conflicting_configured_id_is_logged_as_a_warning(tmp_path: Path) -> None:
     faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
     program_registry.save(faculty.data, ProgramRegistry({"Sistemas": 1}, next_id=5).to_json())
     with capture_logs() as lines:
@@ -105,18 +105,18 @@ def test_whose_configured_number_is_another_ones_is_told(tmp_path: Path) -> None
         b"\xff\xfe\x00",
     ],
 )
-def test_a_damaged_file_is_one_clear_sentence(tmp_path: Path, content: str | bytes) -> None:
+def test_damaged_registry_is_an_integrity_error_that_names_the_file(tmp_path: Path, content: str | bytes) -> None:
     (tmp_path / FILE_NAME).write_bytes(content if isinstance(content, bytes) else content.encode())
-    with pytest.raises(RegistryDamaged, match=FILE_NAME) as damaged:
+    with pytest.raises(RegistryDamaged, match=FILE_NAME) as raised:
         program_registry.load(tmp_path)
-    assert ending(damaged.value) == (str(damaged.value), INTEGRITY)
+    assert ending(raised.value) == (str(raised.value), INTEGRITY)
 
 
-def test_a_disk_that_is_full_is_told_with_the_file_that_it_does_not_take(tmp_path: Path) -> None:
+def test_full_disk_error_names_the_registry_file(tmp_path: Path) -> None:
     (tmp_path / f"{FILE_NAME}.new").symlink_to("/dev/full")
-    with pytest.raises(OSError, match="No space left on device") as refused:
+    with pytest.raises(OSError, match="No space left on device") as raised:
         program_registry.save(tmp_path, ProgramRegistry({"Sistemas": 1}).to_json())
-    assert refused.value.filename == str(tmp_path / FILE_NAME)
+    assert raised.value.filename == str(tmp_path / FILE_NAME)
 
 
 def test_a_large_registry_is_appended_to_and_a_small_one_stays_plain_json(tmp_path: Path) -> None:
@@ -132,8 +132,8 @@ def test_a_large_registry_is_appended_to_and_a_small_one_stays_plain_json(tmp_pa
     assert register("Física") == f'{document}[1002, "F\\u00edsica"]\n'
     path.unlink()
     register("after the file was removed")
-    loaded = program_registry.load(tmp_path)
-    assert (len(loaded), loaded.id_of("Física"), loaded.register("next")) == (1_003, 1_002, 1_004)
+    reloaded = program_registry.load(tmp_path)
+    assert (len(reloaded), reloaded.id_of("Física"), reloaded.register("next")) == (1_003, 1_002, 1_004)
 
 
 @pytest.mark.parametrize("interrupted", [b"", b'[1004, "Bio', b"\0" * 20])

@@ -1,4 +1,4 @@
-"""What a faculty has to say waits while there is no room for it, in both patterns, without any socket."""
+"""A faculty's outgoing messages wait while a connection is full, in both patterns, without sockets."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def ids(payload: bytes) -> list[str]:
     return [message.transaction_id for message in wire.decode_requests(payload).messages]
 
 
-class Lasting(PersistentConnections):
+class FakePersistentConnections(PersistentConnections):
     def __init__(self) -> None:
         super().__init__()
         self.has_room = True
@@ -27,30 +27,30 @@ class Lasting(PersistentConnections):
         return self.has_room
 
 
-class Fresh(PerRequestConnections[int]):
-    """A connection is its number."""
+class FakePerRequestConnections(PerRequestConnections[int]):
+    """Represents each connection by its serial number."""
 
     def __init__(self) -> None:
         super().__init__(connections_max=2)
         self.has_room = True
-        self.made = 0
+        self.opened_count = 0
         self.sent: list[tuple[int, str, list[str]]] = []
-        self.ended: list[int] = []
+        self.closed: list[int] = []
 
     def send(self, transaction_id: str, server: str, connection: int | None, payload: bytes) -> int | None:
         if not self.has_room:
             return None
         if connection is None:
-            self.made = connection = self.made + 1
+            self.opened_count = connection = self.opened_count + 1
         self.sent.append((connection, server, ids(payload)))
         return connection
 
     def hang_up(self, connection: int) -> None:
-        self.ended.append(connection)
+        self.closed.append(connection)
 
 
-def test_what_finds_no_room_leaves_once_there_is_some_with_what_came_meanwhile() -> None:
-    uplink = Lasting()
+def test_blocked_messages_are_sent_with_newer_ones_once_there_is_room() -> None:
+    uplink = FakePersistentConnections()
     uplink.has_room = False
     uplink.submit("t1", "a", reserve("t1"))
     uplink.submit("t2", "a", reserve("t2"))
@@ -67,31 +67,31 @@ def test_what_finds_no_room_leaves_once_there_is_some_with_what_came_meanwhile()
 
 
 def test_a_transaction_keeps_its_connection_while_it_is_answered() -> None:
-    uplink = Fresh()
+    uplink = FakePerRequestConnections()
     uplink.submit("t1", "a", reserve("t1"))
     uplink.flush()
     uplink.on_answer("t1")
     uplink.submit("t1", "a", Answer("t1", 1, True))
     uplink.flush()
-    uplink.submit("t1", "a", Answer("t1", 1, True))  # again, for nothing came
+    uplink.submit("t1", "a", Answer("t1", 1, True))  # a retry, because no reply came
     uplink.flush()
     assert uplink.sent == [(1, "a", ["t1"]), (1, "a", ["t1"]), (2, "a", ["t1"])]
-    assert uplink.ended == [1]
+    assert uplink.closed == [1]
 
 
 def test_transactions_beyond_the_bound_wait_for_a_connection() -> None:
-    uplink = Fresh()
+    uplink = FakePerRequestConnections()
     for transaction_id in ("t1", "t2", "t3"):
         uplink.submit(transaction_id, "a", reserve(transaction_id))
     uplink.flush()
-    assert uplink.made == 2
+    assert uplink.opened_count == 2
     uplink.abandon("t1")
     uplink.flush()
     assert uplink.sent[2:] == [(3, "a", ["t3"])]
 
 
-def test_a_connection_without_room_is_given_up() -> None:
-    uplink = Fresh()
+def test_full_connection_is_closed_and_the_retry_opens_a_new_one() -> None:
+    uplink = FakePerRequestConnections()
     uplink.submit("t1", "a", reserve("t1"))
     uplink.flush()
     uplink.on_answer("t1")
@@ -100,7 +100,7 @@ def test_a_connection_without_room_is_given_up() -> None:
     uplink.flush()
     uplink.has_room = True
     uplink.flush()
-    assert (len(uplink.sent), uplink.ended) == (1, [1])
+    assert (len(uplink.sent), uplink.closed) == (1, [1])
     uplink.submit("t1", "a", Answer("t1", 1, True))  # the core's retry
     uplink.flush()
     assert uplink.sent[1:] == [(2, "a", ["t1"])]

@@ -1,4 +1,4 @@
-"""The door of one simulated server: the production core, without sockets."""
+"""The production frontend core on a simulated server, without sockets."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CIE = CloseRequest("q1", "2026-1")
 
 
 class SimulatedFrontend:
-    """The door of one simulated server. It is its own pool of workers, whose jobs wait until `work`."""
+    """The frontend of one simulated server. It also acts as the worker pool, whose jobs wait for `run_workers`."""
 
     def __init__(
         self,
@@ -39,18 +39,18 @@ class SimulatedFrontend:
         replica = self.servers.replica(name)
         self.metrics = ServerMetrics(replica, faculties)
         self.revoked: set[bytes] = set()
-        self.turned_away: list[bytes] = []
-        self.over: set[bytes] = set()
+        self.refused_routes: list[bytes] = []
+        self.closed_routes: set[bytes] = set()
         self.core: FrontendCore[bytes] = FrontendCore(
             replica,
             self,
             self.metrics,
-            lambda route, why: self.forbidden.append((route, why)),
+            lambda route, reason: self.forbidden.append((route, reason)),
             self._refuse_if_revoked,
-            is_over=self.over.__contains__,
+            is_over=self.closed_routes.__contains__,
             requests_of=ENDPOINTS.__getitem__,
             workers_for_all=workers_for_all,
-            on_other_name=lambda told: self.other_names.append(told),
+            on_other_name=lambda mismatch: self.other_names.append(mismatch),
             on_alert=lambda alert: self.alerts.append(alert),
             limits=limits,
             on_failure=on_failure,
@@ -63,19 +63,19 @@ class SimulatedFrontend:
 
     def _refuse_if_revoked(self, route: bytes) -> bool:
         if route in self.revoked:
-            self.turned_away.append(route)
+            self.refused_routes.append(route)
         return route in self.revoked
 
     def is_full(self, size_bytes: int) -> bool:
         return self.full
 
-    def decode(self, payload: bytes, done: Callable[..., None]) -> None:
-        self.jobs.append(lambda: done(*decode_job(payload), self.servers.now))
+    def decode(self, payload: bytes, on_done: Callable[..., None]) -> None:
+        self.jobs.append(lambda: on_done(*decode_job(payload), self.servers.now))
 
-    def encode(self, encoding: str, answers: list[tuple[Any, ...]], done: Callable[..., None]) -> None:
-        self.jobs.append(lambda: done(encode_job(encoding, tuple(answers)), self.servers.now))
+    def encode(self, encoding: str, answers: list[tuple[Any, ...]], on_done: Callable[..., None]) -> None:
+        self.jobs.append(lambda: on_done(encode_job(encoding, tuple(answers)), self.servers.now))
 
-    def say(
+    def send(
         self,
         *payloads: bytes,
         route: bytes = b"r",
@@ -83,10 +83,10 @@ class SimulatedFrontend:
         faculty_id: int | None = None,
         peer: Principal | None = None,
     ) -> None:
-        self.servers.run(lambda: self.take(*payloads, route=route, pattern=pattern, faculty_id=faculty_id, peer=peer))
-        self.release()
+        self.servers.run(lambda: self.submit(*payloads, route=route, pattern=pattern, faculty_id=faculty_id, peer=peer))
+        self.deliver_effects()
 
-    def take(
+    def submit(
         self,
         *payloads: bytes,
         route: bytes = b"r",
@@ -94,12 +94,12 @@ class SimulatedFrontend:
         faculty_id: int | None = None,
         peer: Principal | None = None,
     ) -> None:
-        """Nothing follows from it yet."""
+        """Enqueue and admit payloads without advancing the simulation."""
         for payload in payloads:
-            self.come(payload, route=route, pattern=pattern, faculty_id=faculty_id, peer=peer)
+            self.enqueue(payload, route=route, pattern=pattern, faculty_id=faculty_id, peer=peer)
         self.admit()
 
-    def come(
+    def enqueue(
         self,
         payload: bytes,
         route: bytes = b"r",
@@ -108,23 +108,23 @@ class SimulatedFrontend:
         identity: Hashable | None = None,
         peer: Principal | None = None,
     ) -> None:
-        """It waits. Who comes with a key is `peer`, or that faculty."""
+        """Queue a payload. The sender is authenticated as `faculty_id` if given, otherwise as `peer`."""
         peer = peer if faculty_id is None else principals.faculty(faculty_id)
         self.core.on_payload(route, pattern, peer, payload, self.servers.now, identity)
 
-    def work(self) -> None:
+    def run_workers(self) -> None:
         jobs, self.jobs = self.jobs, []
         self.servers.run(lambda: [job() for job in jobs])
         self.servers.run(self.admit)
-        self.release()
+        self.deliver_effects()
 
     def admit(self) -> None:
-        """As many turns as it takes."""
+        """Admit requests until the queues are empty or blocked."""
         while self.core.admit(self.servers.now):
             pass
 
-    def release(self) -> None:
-        """Hand what the kernel gave to the core, as the shell does."""
+    def deliver_effects(self) -> None:
+        """Pass the replica's answers and commits to the core, as the I/O shell does."""
         for answers in self.servers.answers:
             self.core.on_answers(answers, self.servers.now)
         for committed in self.servers.committed:
@@ -132,7 +132,7 @@ class SimulatedFrontend:
         self.servers.answers.clear()
         self.servers.committed.clear()
 
-    def hear(self) -> list[tuple[bytes, list[Any]]]:
+    def replies(self) -> list[tuple[bytes, list[Any]]]:
         return [(route, wire.decode_answers(payload).messages) for route, payload in self.core.outbox.flush()]
 
 

@@ -1,4 +1,4 @@
-"""Whose turn it is in the pool of workers, which are sockets here and no processes."""
+"""How the broker schedules jobs on workers, which are plain sockets here rather than processes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SMALL, LARGE = b"s" * 100, b"L" * (SMALL_BYTES + 1)
 
 
 class Pool:
-    """A broker of so many workers, of which none is started; it is its loop's participant."""
+    """A broker with `size` simulated workers."""
 
     def __init__(self, directory: Path, size: int) -> None:
         self.context = sockets.context()
@@ -45,34 +45,34 @@ class Pool:
         return self.loop.clock().boot_us
 
     def on_turn(self, now: ClockReading) -> None:
-        """Nothing but what the broker does."""
+        """Do nothing."""
 
-    def give(self, *payloads: bytes) -> None:
+    def submit(self, *payloads: bytes) -> None:
         for payload in payloads:
             self.broker.decode(payload, lambda name, *_: self.done.append(name))
         self.broker.dispatch(0)
 
     def finish(self, worker: Socket, *job_ids: int) -> None:
         worker.send_multipart([pack((DECODED, job_id, str(job_id), False, ())) for job_id in job_ids])
-        done = len(self.done) + len(job_ids)
+        expected_count = len(self.done) + len(job_ids)
         self.fetched.clear()
-        while len(self.done) < done:
+        while len(self.done) < expected_count:
             self.loop.turn(self)
 
-    def lose(self) -> None:
-        """The worker that has been busy longest dies."""
+    def kill_worker(self) -> None:
+        """Simulate the death of the worker that has been busy longest."""
         busy = next(iter(self.broker._busy.values()))
         child = subprocess.Popen(["true"])
         busy.pid, pidfd = child.pid, os.pidfd_open(child.pid)
         self.loop.register(pidfd, partial(self.broker._on_death, WorkerSlot(0, child, pidfd)))
-        before = self.broker.ignored["worker died"]
-        while self.broker.ignored["worker died"] == before:
+        deaths_before = self.broker.ignored["worker died"]
+        while self.broker.ignored["worker died"] == deaths_before:
             self.loop.turn(self)
 
     def jobs(self) -> list[bytes]:
-        """What has been given to workers and was not fetched yet."""
-        under_way = sum(len(busy.job_ids) for busy in self.broker._busy.values())
-        while len(self.fetched) < under_way:
+        """Return the payloads of the jobs that workers currently have."""
+        in_flight = sum(len(busy.job_ids) for busy in self.broker._busy.values())
+        while len(self.fetched) < in_flight:
             for worker in self.workers:
                 if worker.poll(1):
                     self.fetched += [unpack(job)[2] for job in worker.recv_multipart()]
@@ -93,29 +93,29 @@ def pool(tmp_path: Path) -> Iterator[Pool]:
     pool.close()
 
 
-def test_large_jobs_leave_a_worker_to_small_ones(pool: Pool) -> None:
-    pool.give(LARGE, LARGE)
+def test_large_jobs_leave_one_worker_free_for_small_jobs(pool: Pool) -> None:
+    pool.submit(LARGE, LARGE)
     assert pool.jobs() == [LARGE]
 
 
 def test_small_jobs_go_first(pool: Pool) -> None:
     pool.broker._ready.popitem()
-    pool.give(SMALL, LARGE, SMALL)
+    pool.submit(SMALL, LARGE, SMALL)
     assert pool.jobs() == [SMALL, SMALL]
     assert list(pool.broker._large.jobs) == [2]
 
 
-def test_what_died_with_a_worker_is_done_alone(pool: Pool) -> None:
-    """One of them may have killed it, and must not take the others along again."""
-    pool.give(SMALL, SMALL, SMALL)
+def test_jobs_of_a_dead_worker_are_retried_one_at_a_time(pool: Pool) -> None:
+    """One of the jobs may have killed the worker, and must not fail the others again."""
+    pool.submit(SMALL, SMALL, SMALL)
     assert pool.jobs() == [SMALL] * 3
-    pool.lose()
+    pool.kill_worker()
     pool.broker.dispatch(0)
     assert [busy.job_ids for busy in pool.broker._busy.values()] == [[1]]
 
 
-def test_a_large_job_that_waits_keeps_no_small_one_out(pool: Pool) -> None:
-    pool.give(*[LARGE] * (2 + WAITING_BYTES_MAX // len(LARGE)))
+def test_full_queue_of_large_jobs_still_accepts_small_jobs(pool: Pool) -> None:
+    pool.submit(*[LARGE] * (2 + WAITING_BYTES_MAX // len(LARGE)))
     assert pool.broker.is_full(len(LARGE))
     assert not pool.broker.is_full(len(SMALL))
 
@@ -127,17 +127,17 @@ def test_a_worker_reaches_its_broker_in_a_directory_with_a_long_path(tmp_path: P
     pool.broker._pool.append(WorkerSlot(0))  # a real process
     try:
         pool.broker.tick(pool.loop.clock())
-        pool.give(b"{}")
+        pool.submit(b"{}")
         wait_for(lambda: pool.loop.turn(pool) or pool.done, "the worker's result")
         assert (directory / "workers").is_socket(), "a socket elsewhere would be left behind by a killed server"
     finally:
         pool.close()
 
 
-def test_one_worker_does_everything(tmp_path: Path) -> None:
+def test_single_worker_runs_small_jobs_and_then_large_ones(tmp_path: Path) -> None:
     pool = Pool(tmp_path, 1)
     try:
-        pool.give(SMALL, LARGE, SMALL)
+        pool.submit(SMALL, LARGE, SMALL)
         for job_ids, jobs in (((1, 3), [SMALL, SMALL]), ((2,), [LARGE])):
             assert pool.jobs() == jobs
             pool.finish(pool.workers[0], *job_ids)

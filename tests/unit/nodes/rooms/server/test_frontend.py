@@ -1,4 +1,4 @@
-"""A server's door for faculties on real sockets, before a simulated replica: whom it hears and whom it answers."""
+"""A server's request listener on real sockets, in front of a simulated replica."""
 
 from __future__ import annotations
 
@@ -33,26 +33,26 @@ SERVER, FACULTY, OTHER = principals.server("a"), principals.faculty(3), principa
 OPERATOR = principals.principal("operator:ana")
 
 
-class Workers:
-    """Nobody needs them: nobody here speaks as a REQ peer."""
+class UnusedBroker:
+    """A broker stub. Only REQ peers need workers, and these tests have none."""
 
     def is_full(self, size_bytes: int) -> bool:
-        raise AssertionError(f"nobody has {size_bytes} bytes for a worker")
+        raise AssertionError(f"unexpected job of {size_bytes} bytes")
 
     def tick(self, now: object) -> None:
-        """No job waits."""
+        """Do nothing."""
 
     def close(self) -> None:
-        """There is none."""
+        """Do nothing."""
 
 
-class House:
-    """A frontend whose replica takes no turn of its own; it is its loop's participant. Nobody enters until `admit`."""
+class FrontendHarness:
+    """A frontend whose requests stay queued until the test calls `admit`."""
 
     def __init__(self, keys: Path) -> None:
         self.keys = keys
-        for one in (SERVER, FACULTY, OTHER, OPERATOR):
-            self.make(one)
+        for principal in (SERVER, FACULTY, OTHER, OPERATOR):
+            self.create_keys(principal)
         self.context, self.loop, self.peers = sockets.context(), Loop(), sockets.context()
         self.security = CurveSecurity(keys, SERVER, "ab")
         self.authenticator = Authenticator(self.security, self.loop, self.context, ROLES)
@@ -60,7 +60,7 @@ class House:
         self.servers = self.simulated.servers
         self.frontend = Frontend(
             self.servers.replica("a"),
-            cast(Broker, Workers()),
+            cast(Broker, UnusedBroker()),
             self.simulated.metrics,
             LatencyFileWriter(keys),
             requests_of=ENDPOINTS.get,
@@ -72,10 +72,10 @@ class House:
         self.frontend.door = Listener(
             authorization.REQUESTS, router, self.authenticator, self.loop, self.context, self.frontend.on_ready
         )
-        self.made: list[Socket] = []
+        self.clients: list[Socket] = []
 
-    def make(self, one: principals.Principal) -> None:
-        keys = new_keys(one, f"2026-01-31T12:00:{len(list(self.keys.rglob('*'))):02d}Z")
+    def create_keys(self, principal: principals.Principal) -> None:
+        keys = new_keys(principal, f"2026-01-31T12:00:{len(list(self.keys.rglob('*'))):02d}Z")
         save_secret(self.keys, keys)
         save_allowed(self.keys, keys.public)
 
@@ -83,44 +83,44 @@ class House:
         return self.authenticator.deadline()
 
     def on_turn(self, now: object) -> None:
-        """Nothing is admitted."""
+        """Leave received requests queued until `admit` is called."""
 
-    def call(self, own: principals.Principal) -> Socket:
-        made = sockets.request_dealer(self.peers, self.endpoint, SERVER, CurveSecurity(self.keys, own, "ab"))
-        self.made.append(made)
-        return made
+    def connect(self, principal: principals.Principal) -> Socket:
+        client = sockets.request_dealer(self.peers, self.endpoint, SERVER, CurveSecurity(self.keys, principal, "ab"))
+        self.clients.append(client)
+        return client
 
-    def say(self, own: principals.Principal, payload: bytes) -> Socket:
-        """It waits at the door."""
-        peer, before = self.call(own), self.waiting
+    def send(self, principal: principals.Principal, payload: bytes) -> Socket:
+        """Connect as the principal, send a payload and wait until it is queued."""
+        peer, bytes_before = self.connect(principal), self.queued_bytes
         while not peer.poll(1, zmq.POLLOUT):
             self.loop.turn(self)
         peer.send_multipart((b"", payload))
-        while self.waiting == before:
+        while self.queued_bytes == bytes_before:
             self.loop.turn(self)
         return peer
 
     @property
-    def waiting(self) -> int:
+    def queued_bytes(self) -> int:
         return self.frontend.queues.bytes
 
     def admit(self) -> None:
-        """And carry out what follows, but for what is said in the end."""
+        """Admit and execute the queued requests, without sending the replies."""
         self.servers.run(lambda: self.frontend.admit(self.servers.now))
         for answers in self.servers.answers:
             self.frontend.on_answers(answers, self.servers.now)
 
-    def revoke(self, one: principals.Principal) -> None:
-        """As the authenticator does when it is time."""
-        remove_allowed(self.keys, one)
+    def revoke(self, principal: principals.Principal) -> None:
+        """Revoke a key, as the authenticator's periodic refresh would."""
+        remove_allowed(self.keys, principal)
         self.security.allow_list.refresh()
         self.frontend.door.end_revoked()
 
-    def refused(self) -> int:
+    def revoked_count(self) -> int:
         return self.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.REVOKED]
 
     def close(self) -> None:
-        for socket in self.made:
+        for socket in self.clients:
             socket.close()
         self.frontend.close()
         self.frontend.door.close()
@@ -131,76 +131,76 @@ class House:
 
 
 @pytest.fixture
-def house(tmp_path: Path) -> Iterator[House]:
-    house = House(tmp_path)
-    yield house
-    house.close()
+def harness(tmp_path: Path) -> Iterator[FrontendHarness]:
+    harness = FrontendHarness(tmp_path)
+    yield harness
+    harness.close()
 
 
-def test_what_a_key_said_that_was_revoked_while_it_waited_is_not_carried_out(house: House) -> None:
-    house.say(FACULTY, msgpack(SOL))
-    house.say(OTHER, msgpack(SOL._replace(transaction_id="t2", faculty_id=4)))
-    house.revoke(FACULTY)
-    house.admit()
-    answered = [answer.transaction_id for one in house.servers.answers for _, answer, _ in one.answers]
-    assert answered == ["t2"]
-    assert house.refused() == 1
+def test_queued_request_of_a_revoked_key_is_not_executed(harness: FrontendHarness) -> None:
+    harness.send(FACULTY, msgpack(SOL))
+    harness.send(OTHER, msgpack(SOL._replace(transaction_id="t2", faculty_id=4)))
+    harness.revoke(FACULTY)
+    harness.admit()
+    answered_ids = [answer.transaction_id for effect in harness.servers.answers for _, answer, _ in effect.answers]
+    assert answered_ids == ["t2"]
+    assert harness.revoked_count() == 1
 
 
-def test_an_operator_is_heard_and_has_one_backlog_for_all_its_connections(house: House) -> None:
-    house.say(FACULTY, msgpack(SOL))
-    house.admit()
-    house.servers.answers.clear()
+def test_operator_requests_are_executed_and_its_connections_share_one_queue(harness: FrontendHarness) -> None:
+    harness.send(FACULTY, msgpack(SOL))
+    harness.admit()
+    harness.servers.answers.clear()
     for message in (CIE, LIB):
-        house.say(OPERATOR, msgpack(message))
-    assert len(house.frontend.queues._senders) == 2
-    house.admit()
-    answered = [answer.status for one in house.servers.answers for _, answer, _ in one.answers]
-    assert answered == ["ACCEPTED", "INVALID"]
-    assert house.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.IDENTITY] == 0
+        harness.send(OPERATOR, msgpack(message))
+    assert len(harness.frontend.queues._senders) == 2
+    harness.admit()
+    statuses = [answer.status for effect in harness.servers.answers for _, answer, _ in effect.answers]
+    assert statuses == ["ACCEPTED", "INVALID"]
+    assert harness.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.IDENTITY] == 0
 
 
-def test_what_is_ready_for_a_key_that_was_revoked_is_not_said(house: House) -> None:
-    peer = house.say(FACULTY, msgpack(SOL))
-    house.admit()
-    house.revoke(FACULTY)
-    house.frontend.on_turn(house.servers.now)
-    assert house.refused() == 1
+def test_reply_to_a_revoked_key_is_not_sent(harness: FrontendHarness) -> None:
+    peer = harness.send(FACULTY, msgpack(SOL))
+    harness.admit()
+    harness.revoke(FACULTY)
+    harness.frontend.on_turn(harness.servers.now)
+    assert harness.revoked_count() == 1
     assert not peer.poll(100)
 
 
-def test_what_is_ready_for_a_connection_that_has_ended_is_counted(house: House) -> None:
-    peer = house.say(FACULTY, msgpack(SOL))
-    house.admit()
+def test_reply_to_a_closed_connection_is_counted(harness: FrontendHarness) -> None:
+    peer = harness.send(FACULTY, msgpack(SOL))
+    harness.admit()
     peer.close()
-    while house.frontend.door._sessions:
-        house.loop.turn(house)
-    house.frontend.on_turn(house.servers.now)
-    assert house.frontend.ignored_messages[PEER_GONE] == 1
+    while harness.frontend.door._sessions:
+        harness.loop.turn(harness)
+    harness.frontend.on_turn(harness.servers.now)
+    assert harness.frontend.ignored_messages[PEER_GONE] == 1
 
 
-def test_connections_of_one_principal_are_one_whatever_keys_it_has(house: House) -> None:
-    house.say(FACULTY, msgpack(SOL))
-    house.say(FACULTY, msgpack(SOL._replace(transaction_id="t2")))
-    house.make(FACULTY)
-    house.security.allow_list.refresh()
-    house.say(FACULTY, msgpack(SOL._replace(transaction_id="t3")))
-    keys = {session.user_id for session in house.frontend.door._sessions.values()}
+def test_connections_of_one_principal_share_a_queue_even_with_different_keys(harness: FrontendHarness) -> None:
+    harness.send(FACULTY, msgpack(SOL))
+    harness.send(FACULTY, msgpack(SOL._replace(transaction_id="t2")))
+    harness.create_keys(FACULTY)
+    harness.security.allow_list.refresh()
+    harness.send(FACULTY, msgpack(SOL._replace(transaction_id="t3")))
+    keys = {session.user_id for session in harness.frontend.door._sessions.values()}
     assert len(keys) == 2
-    assert len(house.frontend.queues._senders) == 1
+    assert len(harness.frontend.queues._senders) == 1
 
 
-def test_an_overload_raises_one_alert_and_names_who_sent_the_most(house: House) -> None:
-    house.say(OTHER, msgpack(SOL))
-    much = msgpack(SOL, SOL._replace(transaction_id="t2"))
-    house.say(FACULTY, much)
-    with capture_logs() as said:
-        for refused in (REFUSALS, REFUSALS, 1):
-            house.simulated.metrics.refusals[BUSY] += refused
-            house.servers.run(house.frontend.on_turn, house.servers.now)
-            house.servers.cluster.run_for(LOOK_US)
-    (line,) = said
+def test_overload_raises_one_alert_and_logs_the_heaviest_sender(harness: FrontendHarness) -> None:
+    harness.send(OTHER, msgpack(SOL))
+    large_payload = msgpack(SOL, SOL._replace(transaction_id="t2"))
+    harness.send(FACULTY, large_payload)
+    with capture_logs() as lines:
+        for refusal_count in (REFUSALS, REFUSALS, 1):
+            harness.simulated.metrics.refusals[BUSY] += refusal_count
+            harness.servers.run(harness.frontend.on_turn, harness.servers.now)
+            harness.servers.cluster.run_for(LOOK_US)
+    (line,) = lines
     assert line | {"event": "overloaded", "refused_in_a_second": REFUSALS} == line
-    assert (line["sent_most"], line["sent_bytes"]) == ("faculty:3", len(much))
-    events = [entry for one in house.servers.committed for batch in one.batches for entry in batch.entries]
+    assert (line["sent_most"], line["sent_bytes"]) == ("faculty:3", len(large_payload))
+    events = [entry for effect in harness.servers.committed for batch in effect.batches for entry in batch.entries]
     assert [entry.body for entry in events if entry.type == "AlertRaised"] == [(OVERLOAD, None)]

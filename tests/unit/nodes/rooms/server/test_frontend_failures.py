@@ -20,20 +20,20 @@ def test_a_bug_is_answered_with_failed_and_the_earlier_proposal_survives(monkeyp
         return {}["bug"] if "bad" in subject else result
 
     monkeypatch.setattr(RoomsMachine, method, buggy)
-    front, failures = SimulatedFrontend(), []
-    front.servers.cluster._duties[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
-    front.say(msgpack(SOL))
-    front.hear()
+    frontend, failures = SimulatedFrontend(), []
+    frontend.servers.cluster._duties[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
+    frontend.send(msgpack(SOL))
+    frontend.replies()
 
-    front.say(msgpack(SOL._replace(transaction_id="bad")))
-    [(_, [refusal])] = front.hear()
+    frontend.send(msgpack(SOL._replace(transaction_id="bad")))
+    [(_, [refusal])] = frontend.replies()
     assert (refusal.status, refusal.code, failures) == ("UNAVAILABLE", "FAILED", [method])
-    assert front.metrics.refusals["FAILED"] == 1
+    assert frontend.metrics.refusals["FAILED"] == 1
 
-    front.say(msgpack(ACK))
-    [(_, [result])] = front.hear()
+    frontend.send(msgpack(ACK))
+    [(_, [result])] = frontend.replies()
     assert result.status == "ACCEPTED"
-    primary, backup = (front.servers.replica(name).node.fold for name in "ab")
+    primary, backup = (frontend.servers.replica(name).node.fold for name in "ab")
     assert primary.to_plain() == backup.to_plain()
 
 

@@ -55,11 +55,13 @@ def test_empty_or_malformed_times_are_refused(fields):
     assert isinstance(message, InvalidMessage) and message.field == list(fields)[-1]
 
 
-def test_what_cam_can_express_is_sent_as_cam():
-    plain = CorrectPlacements("t", "2026-2", "operator:ana", "x", changes=(PlacementChange(1, "a", "A-1", None),))
-    assert correction_request(plain) == CorrectRequest("t", "2026-2", "x", changes=CHANGES[:1])
+def test_correction_uses_the_older_cam_message_when_possible():
+    simple_correction = CorrectPlacements(
+        "t", "2026-2", "operator:ana", "x", changes=(PlacementChange(1, "a", "A-1", None),)
+    )
+    assert correction_request(simple_correction) == CorrectRequest("t", "2026-2", "x", changes=CHANGES[:1])
     for fields in ({"at": ()}, {"allow_unplaced": True}, {"changes": CHANGES}, {"actor": "faculty:1"}):
-        assert isinstance(correction_request(plain._replace(**fields)), PlacementsRequest)
+        assert isinstance(correction_request(simple_correction._replace(**fields)), PlacementsRequest)
 
 
 def test_a_faculty_may_only_correct_its_own_requests():

@@ -20,31 +20,31 @@ LISTS = [[], [1], [None], [["a"]], ["a"] * ROOMS_MAX, ["a"] * (ROOMS_MAX + 1), *
 
 
 @pytest.mark.parametrize("form", SIMPLE_TYPES, ids=SIMPLE_TYPES.get)
-def test_an_annotation_agrees_with_its_reader(form):
-    accepted = 0
+def test_msgspec_annotation_agrees_with_the_python_reader(form):
+    accepted_count = 0
     for value in (None, True, False, 1.0, {}, *NUMBERS, *TEXTS, *LISTS):
         try:
             converted = msgspec.convert(value, form.annotation)
         except msgspec.ValidationError:
             continue
         assert repr(converted) == repr(form.read(value))
-        accepted += 1
-    assert accepted
+        accepted_count += 1
+    assert accepted_count
 
 
 def test_duplicate_keys_are_found_at_every_level():
-    twice = msgpack.Packer().pack_map_pairs([("a", 1), ("a", 1)])
-    assert type(parse(twice).items[0]) is MapWithDuplicateKeys
-    assert [type(item) for item in parse(b"\x92\x80" + twice).items] == [dict, MapWithDuplicateKeys]
-    assert type(parse(b"\x81\xa1b" + twice).items[0]["b"]) is MapWithDuplicateKeys
+    duplicate_key_map = msgpack.Packer().pack_map_pairs([("a", 1), ("a", 1)])
+    assert type(parse(duplicate_key_map).items[0]) is MapWithDuplicateKeys
+    assert [type(item) for item in parse(b"\x92\x80" + duplicate_key_map).items] == [dict, MapWithDuplicateKeys]
+    assert type(parse(b"\x81\xa1b" + duplicate_key_map).items[0]["b"]) is MapWithDuplicateKeys
 
 
 def test_limits_apply_to_messages_of_the_usual_shape():
-    large = {str(number): [0] * 100 for number in range(32)}
-    assert parse(msgpack.packb([large] * 9)).items == [large] * 9
+    large_message = {str(number): [0] * 100 for number in range(32)}
+    assert parse(msgpack.packb([large_message] * 9)).items == [large_message] * 9
     with pytest.raises(UnreadablePayload, match="too many values"):
-        parse(msgpack.packb([large] * 11))
+        parse(msgpack.packb([large_message] * 11))
     with pytest.raises(UnreadablePayload, match="too many values"):
-        parse(msgpack.packb(large), single_nodes_max=100)
+        parse(msgpack.packb(large_message), single_nodes_max=100)
     with pytest.raises(UnreadablePayload, match="1001 messages"):
         parse(msgpack.packb([{}] * 1_001))

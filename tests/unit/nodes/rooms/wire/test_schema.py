@@ -47,52 +47,59 @@ RESERVE = Reserve("t1", 3, "Ingeniería", 12, "Sistemas", "2025-2", 7, 2)
 PROPOSAL = Proposal("t1", ("C1", "C2"), ("L1",), ("C3",), 1_760_000_000_000_000)
 ACCEPTED = Res("t1", "ACCEPTED", None, None, ("C1", "C2"), ("L1",), ("C3",), Receipt(2, 9, "ab" * 32, 2))
 
-both = pytest.mark.parametrize(
-    "write", [msgpack.packb, lambda fields: json.dumps(fields).encode()], ids=["msgpack", "json"]
+both_encodings = pytest.mark.parametrize(
+    "encode_fields", [msgpack.packb, lambda fields: json.dumps(fields).encode()], ids=["msgpack", "json"]
 )
 
 
-def changed(fields: dict[str, Any], **changes: Any) -> dict[str, Any]:
+def with_fields(fields: dict[str, Any], **changes: Any) -> dict[str, Any]:
     return {name: value for name, value in (fields | changes).items() if value is not ...}
 
 
-@both
-def test_sol_and_ack_are_the_commands_they_mean(write: Any) -> None:
-    assert wire.decode_requests(write(SOL)).messages == [RESERVE]
-    assert wire.decode_requests(write(changed(SOL, parcial=True))).messages == [RESERVE._replace(partial=True)]
-    assert wire.decode_requests(write(ACK)).messages == [Answer("t1", 3, True)]
-    assert wire.decode_requests(write(changed(ACK, confirm="REJECT"))).messages == [Answer("t1", 3, False)]
+@both_encodings
+def test_sol_and_ack_decode_to_reserve_and_answer(encode_fields: Any) -> None:
+    assert wire.decode_requests(encode_fields(SOL)).messages == [RESERVE]
+    assert wire.decode_requests(encode_fields(with_fields(SOL, parcial=True))).messages == [
+        RESERVE._replace(partial=True)
+    ]
+    assert wire.decode_requests(encode_fields(ACK)).messages == [Answer("t1", 3, True)]
+    assert wire.decode_requests(encode_fields(with_fields(ACK, confirm="REJECT"))).messages == [Answer("t1", 3, False)]
 
 
-@both
-def test_lib_and_cie_are_what_they_ask_for(write: Any) -> None:
-    assert wire.decode_requests(write([LIB, CIE])).messages == [
+@both_encodings
+def test_lib_and_cie_decode_to_release_and_close_requests(encode_fields: Any) -> None:
+    assert wire.decode_requests(encode_fields([LIB, CIE])).messages == [
         ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2"),
     ]  # fmt: skip
-    assert wire.decode_requests(write(changed(LIB, reason=""))).messages == [ReleaseRequest("t1", 3, "")]
-    assert wire.decode_requests(write(changed(CIE, actor="operator:eva"))).messages == [CloseRequest("q1", "2025-2")]
+    assert wire.decode_requests(encode_fields(with_fields(LIB, reason=""))).messages == [ReleaseRequest("t1", 3, "")]
+    assert wire.decode_requests(encode_fields(with_fields(CIE, actor="operator:eva"))).messages == [
+        CloseRequest("q1", "2025-2")
+    ]
 
 
-@both
-def test_cer_and_res_answer_a_closing_and_a_res_refuses_it(write: Any) -> None:
-    closed = TermClosedReply("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
-    assert wire.decode_closing(write(CER)).messages == [closed]
-    assert wire.answer_to_closing("q1", TermResult("2025-2", "ACCEPTED", None, None, 2_000, 60, 1), closed[5]) == closed
-    refused = Res("q1", "INVALID", "UNKNOWN_TERM", "no such term")
-    assert wire.answer_to_closing("q1", TermResult("2025-2", *refused[1:4]), None) == refused
+@both_encodings
+def test_closing_is_answered_with_cer_or_refused_with_res(encode_fields: Any) -> None:
+    close_reply = TermClosedReply("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
+    assert wire.decode_closing(encode_fields(CER)).messages == [close_reply]
+    assert (
+        wire.answer_to_closing("q1", TermResult("2025-2", "ACCEPTED", None, None, 2_000, 60, 1), close_reply[5])
+        == close_reply
+    )
+    refusal = Res("q1", "INVALID", "UNKNOWN_TERM", "no such term")
+    assert wire.answer_to_closing("q1", TermResult("2025-2", *refusal[1:4]), None) == refusal
     for encoding in Encoding:
-        for answer in (closed, refused):
+        for answer in (close_reply, refusal):
             assert wire.decode_closing(wire.encode(answer, encoding)).messages == [answer]
 
 
-@both
-def test_a_cer_is_said_to_nobody_who_asked_for_rooms(write: Any) -> None:
-    [invalid] = wire.decode_answers(write(CER)).messages
+@both_encodings
+def test_cer_is_invalid_as_a_reply_to_a_room_request(encode_fields: Any) -> None:
+    [invalid] = wire.decode_answers(encode_fields(CER)).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "tipo"
 
 
-def test_the_first_byte_tells_the_encoding_and_an_array() -> None:
+def test_encoding_and_array_form_are_detected_from_the_payload() -> None:
     for payload, encoding, is_array in [
         (msgpack.packb(SOL), Encoding.MSGPACK, False),
         (json.dumps(SOL).encode(), Encoding.JSON, False),
@@ -104,18 +111,18 @@ def test_the_first_byte_tells_the_encoding_and_an_array() -> None:
         assert decoded.messages == [RESERVE, Answer("t1", 3, True)][: 1 + is_array]
 
 
-@both
-def test_an_ack_without_faculty_is_the_older_clients(write: Any) -> None:
-    assert wire.decode_requests(write(changed(ACK, faculty_id=...))).messages == [Answer("t1", None, True)]
+@both_encodings
+def test_ack_without_a_faculty_id_is_accepted_for_older_clients(encode_fields: Any) -> None:
+    assert wire.decode_requests(encode_fields(with_fields(ACK, faculty_id=...))).messages == [Answer("t1", None, True)]
 
 
-@both
-def test_unknown_fields_are_ignored(write: Any) -> None:
-    extra = changed(SOL, nota="x", más={"a": [1, 2.5, None]})
-    assert wire.decode_requests(write(extra)).messages == [RESERVE]
+@both_encodings
+def test_unknown_fields_are_ignored(encode_fields: Any) -> None:
+    with_unknown_fields = with_fields(SOL, nota="x", más={"a": [1, 2.5, None]})
+    assert wire.decode_requests(encode_fields(with_unknown_fields)).messages == [RESERVE]
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("changes", "field"),
     [
@@ -146,8 +153,8 @@ def test_unknown_fields_are_ignored(write: Any) -> None:
         ({"x" * 201: 1}, "message"),
     ],
 )
-def test_a_bad_field_of_a_sol_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
-    [invalid] = wire.decode_requests(write(changed(SOL, **changes))).messages
+def test_a_bad_field_of_a_sol_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+    [invalid] = wire.decode_requests(encode_fields(with_fields(SOL, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("t1", field)
     res = invalid.as_res()
@@ -156,23 +163,23 @@ def test_a_bad_field_of_a_sol_is_named(write: Any, changes: dict[str, Any], fiel
     assert res.reason.startswith(f"{spoken(field)}: ")
 
 
-@both
-def test_the_deepest_nesting_allowed_is_four(write: Any) -> None:
-    assert wire.decode_requests(write(changed(SOL, nota={"a": {"b": {"c": 1}}}))).messages == [RESERVE]
+@both_encodings
+def test_the_deepest_nesting_allowed_is_four(encode_fields: Any) -> None:
+    assert wire.decode_requests(encode_fields(with_fields(SOL, nota={"a": {"b": {"c": 1}}}))).messages == [RESERVE]
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("changes", "field"),
     [({"confirm": "YES"}, "confirm"), ({"confirm": True}, "confirm"), ({"faculty_id": None}, "faculty_id")],
 )
-def test_a_bad_field_of_an_ack_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
-    [invalid] = wire.decode_requests(write(changed(ACK, **changes))).messages
+def test_a_bad_field_of_an_ack_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+    [invalid] = wire.decode_requests(encode_fields(with_fields(ACK, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("fields", "changes", "field"),
     [
@@ -191,35 +198,35 @@ def test_a_bad_field_of_an_ack_is_named(write: Any, changes: dict[str, Any], fie
     ],
 )
 def test_a_bad_field_of_a_lib_or_a_cie_is_named(
-    write: Any, fields: dict[str, Any], changes: dict[str, Any], field: str
+    encode_fields: Any, fields: dict[str, Any], changes: dict[str, Any], field: str
 ) -> None:
-    [invalid] = wire.decode_requests(write(changed(fields, **changes))).messages
+    [invalid] = wire.decode_requests(encode_fields(with_fields(fields, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == (fields["transaction_id"], field)
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("changes", "field"),
     [({"salones": -1}, "salones"), ({"reservas": True}, "reservas"), ({"recibo": ...}, "recibo"),
      ({"semester": 7}, "semester")],
 )  # fmt: skip
-def test_a_bad_field_of_a_cer_is_named(write: Any, changes: dict[str, Any], field: str) -> None:
-    [invalid] = wire.decode_closing(write(changed(CER, **changes))).messages
+def test_a_bad_field_of_a_cer_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+    [invalid] = wire.decode_closing(encode_fields(with_fields(CER, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize("transaction_id", [..., None, "", 7, "x" * 201, ["t"]])
-def test_without_a_readable_transaction_id_it_is_dropped(write: Any, transaction_id: Any) -> None:
-    decoded = wire.decode_requests(write(changed(SOL, transaction_id=transaction_id)))
+def test_message_without_a_readable_transaction_id_is_dropped(encode_fields: Any, transaction_id: Any) -> None:
+    decoded = wire.decode_requests(encode_fields(with_fields(SOL, transaction_id=transaction_id)))
     assert decoded.messages == [DroppedMessage("no_transaction_id")]
 
 
-@both
-def test_what_is_no_map_is_dropped_alone(write: Any) -> None:
-    decoded = wire.decode_requests(write([SOL, 7, "x", None, ACK]))
+@both_encodings
+def test_array_item_that_is_not_a_map_is_dropped_without_affecting_others(encode_fields: Any) -> None:
+    decoded = wire.decode_requests(encode_fields([SOL, 7, "x", None, ACK]))
     assert decoded.messages == [RESERVE, *[DroppedMessage("not_a_map")] * 3, Answer("t1", 3, True)]
 
 
@@ -228,8 +235,8 @@ def test_a_key_that_occurs_twice_is_refused_in_both_encodings() -> None:
     twice_msgpack = bytes([0x80 | 10]) + msgpack.packb(SOL)[1:] + msgpack.packb("salones") + msgpack.packb(1)
     assert msgpack.unpackb(twice_msgpack)["salones"] == 1
     for fields, key in ((LIB, "faculty_id"), (CIE, "semester")):
-        twice = (json.dumps(fields)[:-1] + f', "{key}": "2026-1"}}').encode()
-        assert wire.decode_requests(twice).messages == [
+        duplicate_json = (json.dumps(fields)[:-1] + f', "{key}": "2026-1"}}').encode()
+        assert wire.decode_requests(duplicate_json).messages == [
             InvalidMessage(fields["transaction_id"], "message", "a key occurs twice")
         ]
     for payload in (twice_json.encode(), twice_msgpack):
@@ -240,49 +247,51 @@ def test_a_key_that_occurs_twice_is_refused_in_both_encodings() -> None:
     assert invalid.field == "nota"
 
 
-def test_no_number_is_not_a_number() -> None:
-    [answered] = wire.decode_requests(json.dumps(changed(SOL, nota=float("nan"))).encode()).messages
-    assert isinstance(answered, InvalidMessage)
-    assert "NaN" in answered.reason
-    [invalid] = wire.decode_requests(msgpack.packb(changed(SOL, nota=float("nan")))).messages
+def test_nan_and_infinity_are_invalid() -> None:
+    [decoded] = wire.decode_requests(json.dumps(with_fields(SOL, nota=float("nan"))).encode()).messages
+    assert isinstance(decoded, InvalidMessage)
+    assert "NaN" in decoded.reason
+    [invalid] = wire.decode_requests(msgpack.packb(with_fields(SOL, nota=float("nan")))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "nota"
-    [invalid] = wire.decode_requests(msgpack.packb(changed(SOL, salones=float("inf")))).messages
+    [invalid] = wire.decode_requests(msgpack.packb(with_fields(SOL, salones=float("inf")))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "salones"
 
 
-def test_half_a_surrogate_pair_is_no_text() -> None:
+def test_lone_surrogate_in_a_text_field_is_invalid() -> None:
     payload = json.dumps(SOL).replace("Sistemas", "Sis\\ud800temas").encode()
     [invalid] = wire.decode_requests(payload).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "programa"
-    escaped = json.dumps(changed(SOL, programa="🏫é")).encode()
+    escaped = json.dumps(with_fields(SOL, programa="🏫é")).encode()
     assert b"\\ud83c" in escaped
     assert wire.decode_requests(escaped).messages == [RESERVE._replace(program="🏫é")]
 
 
 @pytest.mark.parametrize("value", ['"' + "x" * 201 + '"', '{"\\ud800":1}'], ids=["beside a key", "within a map"])
-def test_half_a_surrogate_pair_in_a_key_is_answered_with_text(value: str) -> None:
+def test_reply_to_a_key_with_a_lone_surrogate_can_be_encoded(value: str) -> None:
     payload = (json.dumps(SOL)[:-1] + ',"\\ud800":' + value + "}").encode()
     [invalid] = wire.decode_requests(payload).messages
     assert isinstance(invalid, InvalidMessage)
-    [answered] = wire.decode_answers(wire.encode(invalid.as_res(), Encoding.JSON)).messages
-    assert answered == invalid.as_res()
+    [decoded] = wire.decode_answers(wire.encode(invalid.as_res(), Encoding.JSON)).messages
+    assert decoded == invalid.as_res()
     program, encoding = wire.decode_program_request(payload)
     assert isinstance(program, InvalidMessage)
     assert wire.decode_answers(wire.encode(program.as_res(), encoding)).messages == [program.as_res()]
 
 
-@pytest.mark.parametrize("where", ['"%s"', '["%s"]', '{"more":"%s"}', '{"%s":1}'], ids=["text", "list", "map", "key"])
-def test_a_text_that_is_too_long_is_no_text_whatever_is_in_it(where: str) -> None:
+@pytest.mark.parametrize(
+    "template", ['"%s"', '["%s"]', '{"more":"%s"}', '{"%s":1}'], ids=["text", "list", "map", "key"]
+)
+def test_overlong_text_is_invalid_in_any_position(template: str) -> None:
     for text in ("x" * 201, "x" * 200 + "\\ud800", "\\ud800" * 201):
-        payload = (json.dumps(SOL)[:-1] + ',"note":' + where % text + "}").encode()
+        payload = (json.dumps(SOL)[:-1] + ',"note":' + template % text + "}").encode()
         [invalid] = wire.decode_requests(payload).messages
         assert isinstance(invalid, InvalidMessage) and invalid.field == "note"
 
 
-def test_half_a_surrogate_pair_is_no_room() -> None:
+def test_lone_surrogate_in_a_room_name_is_invalid() -> None:
     proposal = wire.encode(PROPOSAL, Encoding.JSON).decode()
     room = PROPOSAL.classrooms[0]
     [invalid] = wire.decode_answers(proposal.replace(room, "\\ud800").encode()).messages
@@ -296,31 +305,33 @@ def test_an_empty_array_is_dropped_and_has_a_reason(payload: bytes) -> None:
     assert wire.decode_program_request(payload)[0] == DroppedMessage("not_a_map")
 
 
-@both
-def test_a_refusal_keeps_to_the_limits_itself(write: Any) -> None:
-    [invalid] = wire.decode_requests(write({**SOL, "x" * 200: "y" * 201})).messages
+@both_encodings
+def test_refusal_of_an_oversized_field_stays_within_the_wire_limits(encode_fields: Any) -> None:
+    [invalid] = wire.decode_requests(encode_fields({**SOL, "x" * 200: "y" * 201})).messages
     assert isinstance(invalid, InvalidMessage)
     assert wire.decode_answers(wire.encode(invalid.as_res(), Encoding.MSGPACK)).messages == [invalid.as_res()]
 
 
-@both
-def test_of_two_wrong_fields_the_first_is_named(write: Any) -> None:
-    [invalid] = wire.decode_requests(write({**SOL, **dict.fromkeys(("q", "f", "z", "a"), "y" * 201)})).messages
+@both_encodings
+def test_of_two_wrong_fields_the_first_is_named(encode_fields: Any) -> None:
+    [invalid] = wire.decode_requests(encode_fields({**SOL, **dict.fromkeys(("q", "f", "z", "a"), "y" * 201)})).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "q"
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
-    ("note", "sentence"),
+    ("note", "reason_part"),
     [("x" * 70_000, "bytes exceed the limit"), ([[]] * 5_000, "values in one")],
     ids=["too long", "too many nodes"],
 )
-def test_what_breaks_a_structural_limit_is_answered_if_its_id_can_be_read(write: Any, note: Any, sentence: str) -> None:
-    [invalid] = wire.decode_requests(write({"nota": note, **SOL})).messages
+def test_message_over_a_structural_limit_is_answered_if_its_id_is_readable(
+    encode_fields: Any, note: Any, reason_part: str
+) -> None:
+    [invalid] = wire.decode_requests(encode_fields({"nota": note, **SOL})).messages
     assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("t1", "message")
-    assert sentence in invalid.reason
+    assert reason_part in invalid.reason
 
 
 @pytest.mark.parametrize(
@@ -345,7 +356,7 @@ def test_what_breaks_a_structural_limit_is_answered_if_its_id_can_be_read(write:
         (msgpack.packb(7), "not_a_map"),
     ],
 )
-def test_what_cannot_be_answered_is_dropped_with_a_reason(payload: bytes, why: str) -> None:
+def test_unreadable_payload_is_dropped_with_a_reason(payload: bytes, why: str) -> None:
     assert wire.decode_requests(payload).messages == [DroppedMessage(why)]
     assert why in wire.WHYS
 
@@ -361,7 +372,7 @@ def test_what_cannot_be_answered_is_dropped_with_a_reason(payload: bytes, why: s
         Res("t1", "CANCELED", "ACK_TIMEOUT", "too late", receipt=Receipt(1, 2, "00" * 32, 1)),
     ],
 )
-def test_answers_come_back_as_they_were(message: Proposal | Res, encoding: Encoding) -> None:
+def test_proposals_and_results_round_trip(message: Proposal | Res, encoding: Encoding) -> None:
     decoded = wire.decode_answers(wire.encode(message, encoding))
     assert decoded.messages == [message]
     assert decoded.encoding is encoding
@@ -403,7 +414,7 @@ def test_an_answer_whose_counts_contradict_its_lists_is_refused() -> None:
 
 
 @pytest.mark.parametrize(
-    "spoil",
+    "changes",
     [
         {"status": "FINE"},
         {"recibo": None},
@@ -414,8 +425,8 @@ def test_an_answer_whose_counts_contradict_its_lists_is_refused() -> None:
         {"tipo": "SOL"},
     ],
 )
-def test_a_malformed_res_is_refused(spoil: dict[str, Any]) -> None:
-    fields = json.loads(wire.encode(ACCEPTED, Encoding.JSON)) | spoil
+def test_a_malformed_res_is_refused(changes: dict[str, Any]) -> None:
+    fields = json.loads(wire.encode(ACCEPTED, Encoding.JSON)) | changes
     [invalid] = wire.decode_answers(json.dumps(fields).encode()).messages
     assert isinstance(invalid, InvalidMessage)
 
@@ -426,17 +437,17 @@ def test_a_result_of_the_application_becomes_a_res() -> None:
     assert wire.res_of(Result("t1", "DENIED", "NOT_ENOUGH_ROOMS", "no"), None).receipt is None
 
 
-@both
-def test_a_program_request_needs_neither_term_nor_id(write: Any) -> None:
-    asked: dict[str, Any] = {"programa": "Sistemas", "salones": 7, "laboratorios": 2}
-    assert wire.decode_program_request(write(asked))[0] == ProgramRequest("Sistemas", 7, 2)
-    more = asked | {"semestre": "2026-1", "transaction_id": "t9", "parcial": True}
+@both_encodings
+def test_a_program_request_needs_neither_term_nor_id(encode_fields: Any) -> None:
+    request_fields: dict[str, Any] = {"programa": "Sistemas", "salones": 7, "laboratorios": 2}
+    assert wire.decode_program_request(encode_fields(request_fields))[0] == ProgramRequest("Sistemas", 7, 2)
+    all_fields = request_fields | {"semestre": "2026-1", "transaction_id": "t9", "parcial": True}
     request = ProgramRequest("Sistemas", 7, 2, "2026-1", "t9", True)
-    assert wire.decode_program_request(write(more))[0] == request
+    assert wire.decode_program_request(encode_fields(all_fields))[0] == request
     assert wire.decode_program_request(wire.encode(request, Encoding.JSON)) == (request, Encoding.JSON)
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("changes", "field"),
     [
@@ -453,17 +464,17 @@ def test_a_program_request_needs_neither_term_nor_id(write: Any) -> None:
         ),
     ],
 )
-def test_a_bad_program_request_names_its_field(write: Any, changes: dict[str, Any], field: str) -> None:
-    asked = changed({"programa": "Sistemas", "salones": 7, "laboratorios": 2}, **changes)
-    invalid, _ = wire.decode_program_request(write(asked))
+def test_a_bad_program_request_names_its_field(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+    request_fields = with_fields({"programa": "Sistemas", "salones": 7, "laboratorios": 2}, **changes)
+    invalid, _ = wire.decode_program_request(encode_fields(request_fields))
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize("name", ["programa", "semestre", "transaction_id"])
 @pytest.mark.parametrize(
-    ("text", "sentence"),
+    ("text", "reason_part"),
     [
         ("Biologi\u0301a", "must be composed (Unicode NFC)"),
         ("\u2615\ufe0f", "(U+FE0F VARIATION SELECTOR-16 is not printable)"),
@@ -472,34 +483,34 @@ def test_a_bad_program_request_names_its_field(write: Any, changes: dict[str, An
         ("\u0301a", "(U+0301 COMBINING ACUTE ACCENT needs a letter before it)"),
     ],
 )
-def test_a_name_that_deceives_is_refused_with_what_is_wrong_with_it(
-    write: Any, name: str, text: str, sentence: str
+def test_deceptive_unicode_name_is_refused_with_the_reason(
+    encode_fields: Any, name: str, text: str, reason_part: str
 ) -> None:
-    asked = {"programa": "Sistemas", "salones": 7, "laboratorios": 2} | {name: text}
-    invalid, _ = wire.decode_program_request(write(asked))
+    request_fields = {"programa": "Sistemas", "salones": 7, "laboratorios": 2} | {name: text}
+    invalid, _ = wire.decode_program_request(encode_fields(request_fields))
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == name
-    assert sentence in (invalid.as_res().reason or "")
+    assert reason_part in (invalid.as_res().reason or "")
 
 
-@both
-def test_a_program_sends_no_arrays(write: Any) -> None:
-    assert wire.decode_program_request(write([]))[0] == DroppedMessage("not_a_map")
-    asked = {"programa": "Sistemas", "salones": 7, "laboratorios": 2, "transaction_id": "t9"}
-    for one in (asked, changed(asked, salones="x")):
-        assert wire.decode_program_request(write([one]))[0] == InvalidMessage(
+@both_encodings
+def test_program_request_in_an_array_is_refused(encode_fields: Any) -> None:
+    assert wire.decode_program_request(encode_fields([]))[0] == DroppedMessage("not_a_map")
+    request_fields = {"programa": "Sistemas", "salones": 7, "laboratorios": 2, "transaction_id": "t9"}
+    for item in (request_fields, with_fields(request_fields, salones="x")):
+        assert wire.decode_program_request(encode_fields([item]))[0] == InvalidMessage(
             "t9", "message", "must be one map, not an array"
         )
-    for several in ([asked, asked], [7], [changed(asked, transaction_id=...)]):
-        assert wire.decode_program_request(write(several))[0] == DroppedMessage("not_a_map")
+    for items in ([request_fields, request_fields], [7], [with_fields(request_fields, transaction_id=...)]):
+        assert wire.decode_program_request(encode_fields(items))[0] == DroppedMessage("not_a_map")
 
 
-@both
-def test_what_is_longer_than_a_programs_request_may_be_is_not_even_read(write: Any, monkeypatch: Any) -> None:
-    long = write([{"programa": "x" * 100}] * 1_000)
+@both_encodings
+def test_overlong_program_request_is_dropped_without_parsing(encode_fields: Any, monkeypatch: Any) -> None:
+    long_payload = encode_fields([{"programa": "x" * 100}] * 1_000)
     monkeypatch.setattr(wire, "parse", None)
-    refused, _ = wire.decode_program_request(long)
-    assert refused == DroppedMessage("too_long")
+    dropped, _ = wire.decode_program_request(long_payload)
+    assert dropped == DroppedMessage("too_long")
 
 
 MANY_KEYS = {f"k{i}": i for i in range(200)}
@@ -542,57 +553,61 @@ def test_a_broken_message_is_answered_under_its_own_id(payload: bytes, transacti
         b"\x81\xaetransaction_id\xdb\x00\x01\x00\x00" + b"t" * 65_536 + b"\xc0",
     ],
 )
-def test_what_is_no_id_of_a_broken_message_is_not_echoed(payload: bytes) -> None:
+def test_broken_message_without_a_valid_top_level_id_is_dropped(payload: bytes) -> None:
     [dropped] = wire.decode_requests(payload).messages
     assert dropped in (DroppedMessage("not_encoded"), DroppedMessage("too_long"))
 
 
-def test_a_program_that_says_a_key_twice_is_told_so_with_or_without_an_id() -> None:
-    asked = b'{"programa":"a","programa":"b","salones":1,"laboratorios":0%s}'
-    assert wire.decode_program_request(asked % b"")[0] == InvalidMessage("", "message", "a key occurs twice")
-    assert wire.decode_program_request(asked % b',"transaction_id":"t1"')[0] == InvalidMessage(
+def test_program_request_with_a_duplicate_key_is_invalid_with_or_without_an_id() -> None:
+    template = b'{"programa":"a","programa":"b","salones":1,"laboratorios":0%s}'
+    assert wire.decode_program_request(template % b"")[0] == InvalidMessage("", "message", "a key occurs twice")
+    assert wire.decode_program_request(template % b',"transaction_id":"t1"')[0] == InvalidMessage(
         "t1", "message", "a key occurs twice"
     )
 
 
 @pytest.mark.parametrize("encoding", Encoding)
 def test_joined_messages_arrive_as_arrays_within_the_limits(encoding: Encoding) -> None:
-    one = wire.encode(RESERVE, encoding)
+    encoded = wire.encode(RESERVE, encoding)
     assert join([], encoding) == []
-    assert join([one], encoding) == [one]
-    payloads = join([one] * 2_500, encoding)
+    assert join([encoded], encoding) == [encoded]
+    payloads = join([encoded] * 2_500, encoding)
     counts = [len(wire.decode_requests(payload).messages) for payload in payloads]
     assert counts == [1_000, 1_000, 500]
-    large = wire.encode(Proposal("t1", tuple(f"B{n:04}" for n in range(1_000)), (), (), 1), encoding)
-    for payload in join([large] * 300, encoding):
+    large_proposal = wire.encode(Proposal("t1", tuple(f"B{n:04}" for n in range(1_000)), (), (), 1), encoding)
+    for payload in join([large_proposal] * 300, encoding):
         assert len(payload) <= 1 << 20
         assert all(message.transaction_id == "t1" for message in wire.decode_answers(payload).messages)  # type: ignore[union-attr]
 
 
-@both
-def test_what_rooms_have_to_be_like_goes_all_the_way(write: Any) -> None:
-    fit = Requirements(45, ("accesible",), ("Bloque A",))
-    asked = {"puestos": 45, "requiere": ["accesible"], "prefiere": ["Bloque A"]}
-    assert wire.decode_requests(write(SOL | asked)).messages == [RESERVE._replace(fit=fit)]
-    assert wire.decode_requests(write(SOL | {"requiere": []})).messages == [RESERVE]
-    request = ProgramRequest("Física", 1, 0, fit=fit)
-    accepted = Res("t1", "ACCEPTED", None, None, ("A1",), (), (), Receipt(1, 2, "ab", 2), None, fit)
+@both_encodings
+def test_requirements_round_trip_in_requests_and_replies(encode_fields: Any) -> None:
+    requirements = Requirements(45, ("accesible",), ("Bloque A",))
+    request_fields = {"puestos": 45, "requiere": ["accesible"], "prefiere": ["Bloque A"]}
+    assert wire.decode_requests(encode_fields(SOL | request_fields)).messages == [RESERVE._replace(fit=requirements)]
+    assert wire.decode_requests(encode_fields(SOL | {"requiere": []})).messages == [RESERVE]
+    request = ProgramRequest("Física", 1, 0, fit=requirements)
+    accepted = Res("t1", "ACCEPTED", None, None, ("A1",), (), (), Receipt(1, 2, "ab", 2), None, requirements)
     for encoding in Encoding:
         assert wire.decode_program_request(wire.encode(request, encoding))[0] == request
-        for answer in (Proposal("t1", ("A1",), (), (), 9, fit), accepted):
+        for answer in (Proposal("t1", ("A1",), (), (), 9, requirements), accepted):
             assert wire.decode_answers(wire.encode(answer, encoding)).messages == [answer]
             assert untagged(unpack(pack(tagged(answer)))) == answer
 
 
-@both
+@both_encodings
 @pytest.mark.parametrize(
     ("field", "value"),
     [
-        ("puestos", 0), ("puestos", True), ("puestos", 10_001), ("requiere", "x"), ("requiere", ["x"] * 9),
+        ("puestos", 0),
+        ("puestos", True),
+        ("puestos", 10_001),
+        ("requiere", "x"),
+        ("requiere", ["x"] * 9),
         ("prefiere", [" "]),
     ],
 )
-def test_what_no_room_can_be_like_is_refused(write: Any, field: str, value: Any) -> None:
-    [invalid] = wire.decode_requests(write(SOL | {field: value})).messages
+def test_invalid_requirements_are_refused(encode_fields: Any, field: str, value: Any) -> None:
+    [invalid] = wire.decode_requests(encode_fields(SOL | {field: value})).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field

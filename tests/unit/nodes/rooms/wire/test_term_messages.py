@@ -1,4 +1,4 @@
-"""ABR and HEC, on the wire."""
+"""Wire encoding of the messages that open and correct a term (ABR, CAM) and of their reply (HEC)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ABR = {
 }  # fmt: skip
 
 
-def test_a_list_is_a_text_for_each_room() -> None:
+def test_each_room_in_abr_is_one_tab_separated_string() -> None:
     [request] = wire.decode_requests(json.dumps(ABR).encode()).messages
     assert request == OpenRequest("o1", "2026-2", (
         Room("A1", "classroom", "A", 40, ("proyector",)), Room("A2", "classroom", "A", 0),
@@ -32,7 +32,7 @@ def test_a_list_is_a_text_for_each_room() -> None:
 
 
 @pytest.mark.parametrize("encoding", Encoding)
-def test_what_is_written_is_read(encoding: Encoding) -> None:
+def test_term_requests_and_replies_round_trip(encoding: Encoding) -> None:
     request = OpenRequest("o1", "2026-2", LABELLED.rooms)
     assert wire.decode_requests(wire.encode(request, encoding)).messages == [request]
     request = request._replace(renamed=(("101", "A1"), ("Aula 2", "A2")))
@@ -45,15 +45,15 @@ def test_what_is_written_is_read(encoding: Encoding) -> None:
     correction = CorrectRequest("c1", "2026-2", "flood", ("A1",), ("A2",), changes)
     assert wire.decode_requests(wire.encode(correction, encoding)).messages == [correction]
     assert untagged(unpack(pack(tagged(correction)))) == correction
-    for settled in (
+    for reply in (
         TermChangeReply("o1", "2026-2", Receipt(1, 9, "ab", 2), changes[:2]),
         TermChangeReply("o1", "2026-2", None),
     ):
-        assert untagged(unpack(pack(tagged(settled)))) == settled
-        assert wire.decode_closing(wire.encode(settled, encoding)).messages == [settled]
+        assert untagged(unpack(pack(tagged(reply)))) == reply
+        assert wire.decode_closing(wire.encode(reply, encoding)).messages == [reply]
 
 
-def test_a_long_list_travels_as_an_array() -> None:
+def test_long_room_list_is_sent_as_an_array() -> None:
     labels = tuple(f"equipment {number}" for number in range(5))
     rooms = tuple(Room(f"B{number:04}", "classroom", "Edificio Central", 40, labels) for number in range(2_048))
     decoded = wire.decode_requests(payload_of(OpenRequest("o1", "2026-2", rooms)))
@@ -67,7 +67,7 @@ def test_all_rooms_of_a_term_can_be_closed_at_once() -> None:
 
 
 @pytest.mark.parametrize(
-    ("changes", "field", "words"),
+    ("changes", "field", "reason_start"),
     [
         ({"aulas": []}, "aulas", "must be a list of 1 to 2048 texts"),
         ({"aulas": ["A1\tclassroom"]}, "aulas", "room 1 needs id, kind, building and seats"),
@@ -81,18 +81,20 @@ def test_all_rooms_of_a_term_can_be_closed_at_once() -> None:
         ({"renombra": {"A1": ""}}, "renombra", "must be a map from room ids to room ids"),
     ],
 )
-def test_what_is_wrong_is_named(changes: dict[str, Any], field: str, words: str) -> None:
+def test_invalid_open_request_names_the_field_and_the_reason(
+    changes: dict[str, Any], field: str, reason_start: str
+) -> None:
     [invalid] = wire.decode_requests(json.dumps(ABR | changes).encode()).messages
     assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("o1", field)
-    assert invalid.reason.startswith(words)
+    assert invalid.reason.startswith(reason_start)
 
 
 CAM = {"tipo": "CAM", "transaction_id": "c1", "semester": "2026-2", "reason": "flood"}
 
 
 @pytest.mark.parametrize(
-    ("changes", "field", "words"),
+    ("changes", "field", "reason_start"),
     [
         ({"cierra": "A1"}, "cierra", "must be a list"),
         ({"abre": [""]}, "abre", "must be a list"),
@@ -103,8 +105,10 @@ CAM = {"tipo": "CAM", "transaction_id": "c1", "semester": "2026-2", "reason": "f
         ({"cambios": [{"faculty_id": 1, "transaccion": "t1", "de": "A", "a": 7}]}, "cambios", "change 1: a must be"),
     ],
 )
-def test_what_is_wrong_with_a_correction_is_named(changes: dict[str, Any], field: str, words: str) -> None:
+def test_invalid_correction_names_the_field_and_the_reason(
+    changes: dict[str, Any], field: str, reason_start: str
+) -> None:
     [invalid] = wire.decode_requests(json.dumps(CAM | changes).encode()).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
-    assert invalid.reason.startswith(words)
+    assert invalid.reason.startswith(reason_start)

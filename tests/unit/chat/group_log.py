@@ -1,4 +1,4 @@
-"""A log in which groups were created and users put into them."""
+"""Build logs that create groups and users."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from projections.chat.group_membership import NAME
 
 
 def batch_of(records: Sequence[Record], first_seq: int = 1, prev_hash: bytes = GENESIS_HASH) -> Batch:
-    """These records as the next committed batch."""
+    """Encode records as one committed batch."""
     events = [event_of(record, "operator:local") for record in records]
     entries = [LogEntry(offset, NAME, *event) for offset, event in enumerate(events)]
     return encode_batch(1, first_seq, prev_hash, 0, entries)
 
 
-def founded(users: Mapping[str, Collection[str]]) -> list[Batch]:
-    """Users by name, with their groups, which are created before."""
-    groups = dict.fromkeys(group for own in users.values() for group in own)
-    created = [GroupCreated(group) for group in groups]
-    return [batch_of([*created, *(UserCreated(user, tuple(own)) for user, own in users.items())])]
+def log_with_users(users: Mapping[str, Collection[str]]) -> list[Batch]:
+    """Return a log that creates the given users, each in its groups, and those groups."""
+    groups = dict.fromkeys(group for user_groups in users.values() for group in user_groups)
+    group_records = [GroupCreated(group) for group in groups]
+    return [batch_of([*group_records, *(UserCreated(user, tuple(user_groups)) for user, user_groups in users.items())])]
