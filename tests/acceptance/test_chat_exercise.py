@@ -27,7 +27,7 @@ from nodes.transport.encoding import Encoding
 from projections.chat.group_membership import CreateGroup, DestroyGroup
 from tests.process.running_chat import RunningChat, party, running_chat, until
 from tests.process.running_cluster import metrics
-from tests.unit.chat.founded import founded
+from tests.unit.chat.group_log import log_with_users
 from tests.waiting import WITHIN_S
 
 
@@ -178,7 +178,7 @@ def test_12_content_filter_saves_most_when_following_one_user() -> None:
 
     def count_unwanted(topics: list[str], is_wanted: Any) -> int:
         hub: SubscriptionHub[str] = SubscriptionHub()
-        hub.follow(founded({"reader": topics, "other": groups}))
+        hub.follow(log_with_users({"reader": topics, "other": groups}))
         hub.login(Principal("user", "reader"), "reader", Encoding.JSON, 0, again=False)
         assert len([*hub.deliveries()]) == 1, "the reader's own presence notice"
         count = 0

@@ -150,10 +150,10 @@ def test_a_faculty_forwards_the_code_and_values_to_a_repeated_request_too():
     command, _, _, spanish = REFUSALS[0]
     payload = wire.encode(reply(allocated(), command), Encoding.MSGPACK)
     faculty = Faculty()
-    faculty.beat()
+    faculty.heartbeat()
     for _ in range(2):
         faculty.ask()
-        [answer] = only(faculty.hear(received(payload)), AnswerProgram)
+        [answer] = only(faculty.receive(received(payload)), AnswerProgram)
         assert fields_of(answer.res).keys() >= NEW_FIELDS
         assert in_words(answer.res.reason, SPANISH) == spanish
 
