@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
-from typing import Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import Hours, Weeks
+from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 ACCEPTED: Final = "ACCEPTED"
@@ -52,11 +52,13 @@ class ReasonCode(StrEnum):
 
     NO_OTHER_ROOM = "NO_OTHER_ROOM"
     ROOM_TAKEN = "ROOM_TAKEN"
+    ROOM_IN_OTHER_TERM = "ROOM_IN_OTHER_TERM"
     ROOM_MUST_STAY = "ROOM_MUST_STAY"
     UNKNOWN_LABEL = "UNKNOWN_LABEL"
     TOO_FEW_SEATS = "TOO_FEW_SEATS"
     WEEK_ONE_FIXED = "WEEK_ONE_FIXED"
     DATES_CONFLICT = "DATES_CONFLICT"
+    DATES_DROPPED = "DATES_DROPPED"
 
 
 class DetailedReason(str):
@@ -105,11 +107,13 @@ class Reserve(NamedTuple):
     accept: bool = False
 
     def asks_like(self, other: Reserve | None) -> bool:
-        """Return whether `other` is the same request, ignoring `checks`, `hold_ms`, `planned` and `accept`."""
-        return other is not None and self[:_FIRST_OPTION_INDEX] == other[:_FIRST_OPTION_INDEX]
+        """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
+        if other is None or self[:_FIT_INDEX] != other[:_FIT_INDEX]:
+            return False
+        return self.fit == other.fit or (self.fit or ANY).identity == (other.fit or ANY).identity
 
 
-_FIRST_OPTION_INDEX: Final = Reserve._fields.index("checks")
+_FIT_INDEX: Final = Reserve._fields.index("fit")
 
 
 class Answer(NamedTuple):
@@ -120,13 +124,22 @@ class Answer(NamedTuple):
     accept: bool
 
 
+@added_fields("since", "first", "by_import")
 class Release(NamedTuple):
-    """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself."""
+    """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
+
+    Meetings before the day `first` keep their rooms; `since` is its default, as in `CorrectPlacements`. The day must
+    not be in the future: to end a series later, cancel its meetings with an `Amendment`. `by_import` records that the
+    allocation's row was missing from a list.
+    """
 
     transaction_id: str
     faculty_id: int
     actor: str
     reason: str
+    since: str = ""
+    first: str = ""
+    by_import: bool = False
 
 
 class CloseTerm(NamedTuple):
@@ -198,14 +211,45 @@ class PlacementChange(NamedTuple):
         return self if self.hours or self.weeks or not self.room else Change(*self[:4])
 
 
+@added_fields(
+    "first", "last", "dates", "cancels", "skips_breaks", "details", "origin",
+    "schedule", "since", "term_start", "cancelled", "earlier_seats",
+)  # fmt: skip
 class Amendment(NamedTuple):
-    """Change the enrollment or times of a confirmed request. None keeps a value; others are as in `Requirements`."""
+    """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
+
+    - `hours`, `weeks`, `first`, `last`: change the series. Meetings that were cancelled or moved stay so
+    - `dates`: replace the meetings on the correction's dates with these
+    - `cancels`: cancel the meetings on the correction's dates; without a last day, this ends the series
+    - `details`: set these details and keep the others; an empty text removes one
+
+    In an `exact` correction every value is stored as it is given. Only then may the fields from `schedule` on be set.
+    """
 
     faculty_id: int
     transaction_id: str
     seats: int | None = None
     hours: Hours | None = None
     weeks: Weeks | None = None
+    first: str | None = None
+    last: str | None = None
+    dates: tuple[DatedSpan, ...] | None = None
+    cancels: bool = False
+    skips_breaks: bool | None = None
+    details: NamedTexts | None = None
+    origin: NamedTexts | None = None
+    schedule: tuple[Span, ...] | None = None
+    since: str | None = None
+    term_start: str | None = None
+    cancelled: tuple[str, ...] | None = None
+    earlier_seats: tuple[tuple[str, int], ...] | None = None
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """The fields of `Requirements` that the amendment sets."""
+        return {
+            name: value for name, value in self._asdict().items() if name in Requirements._fields and value is not None
+        }
 
 
 class RoomPeriod(NamedTuple):
@@ -217,6 +261,7 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
+@added_fields("since", "first", "last", "dismisses")
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -224,6 +269,10 @@ class CorrectPlacements(NamedTuple):
     - `allow_unplaced`: succeed even if the server finds no room for some meetings, which then have none
     - `exact`: choose no rooms for amended requests, and apply `changes` to them after the amendments; undo needs this
     - `closures`: rooms to close or reopen for periods that differ from room to room; undo needs this too
+    - `first`, `last`: limit it to these days (YYYY-MM-DD), in addition to `at`; an empty end is open
+    - `since`: the sender's current date, which is the default for `first` while a dated term is running. It does not
+      apply if `at` names weeks, or to allocations without meeting times
+    - `dismisses`: the faculty id and transaction id of denied requests that no longer need a decision
     """
 
     transaction_id: str
@@ -238,13 +287,18 @@ class CorrectPlacements(NamedTuple):
     allow_unplaced: bool = False
     exact: bool = False
     closures: tuple[RoomPeriod, ...] = ()
+    since: str = ""
+    first: str = ""
+    last: str = ""
+    dismisses: tuple[tuple[int, str], ...] = ()
 
     @property
     def is_plain(self) -> bool:
         """Whether it uses nothing that `Correct` lacks."""
         changes = (PlacementChange(*change).simplified() for change in self.changes)
         is_whole = self.at is None and all(isinstance(change, Change) for change in changes)
-        return is_whole and not (self.amendments or self.allow_unplaced or self.closures)
+        has_days = self.since or self.first or self.last
+        return is_whole and not (has_days or self.amendments or self.allow_unplaced or self.closures or self.dismisses)
 
 
 class SetTermDates(NamedTuple):

@@ -35,9 +35,7 @@ def allocations_after(
         old_requirements, placements = current(key)
         requirements = old_requirements
         if (amendment := amendments.get(key)) is not None:
-            requirements = old_requirements._replace(
-                seats=amendment.seats, hours=amendment.hours, weeks=amendment.weeks
-            )
+            requirements = amendment.applied_to(old_requirements)
             placements = rescheduled(placements, old_requirements.times, requirements.times)
         moves = []
         for _, _, room, to, hours, weeks, as_lab in changes.get(key, ()):

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import copy
+from datetime import date
 from typing import Any
 
 from es.codec import Plain
@@ -37,7 +38,8 @@ class RoomsMachine:
     """The `es.machine.Machine` that allocates rooms.
 
     Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
-    `calendars` holds the dates that terms get when they are opened.
+    `calendars` holds the dates that terms get when they are opened. `today` converts a log time to the date in the
+    cluster's time zone.
     """
 
     name = NAME
@@ -52,9 +54,12 @@ class RoomsMachine:
         bounds: Quotas = Quotas(),  # noqa: B008 - immutable
         terms: frozenset[str] | None = None,
         calendars: Mapping[str, TermCalendar] | None = None,
+        today: Callable[[int], date] | None = None,
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
-        self.settings = DecisionSettings(catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars)
+        self.settings = DecisionSettings(
+            catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today
+        )
         self.inventory = WriteModel()
 
     def fresh(self) -> RoomsMachine:
@@ -71,7 +76,9 @@ class RoomsMachine:
             case Answer():
                 return reserve.answer(self.inventory, command, now_us)
             case Release():
-                return administration.release(self.inventory, command)
+                return administration.release(
+                    self.inventory, command, self.settings.today and self.settings.today(now_us)
+                )
             case CloseTerm():
                 return administration.close_term(self.inventory, command)
             case OpenTerm():

@@ -16,8 +16,8 @@ from tests.replay.kept_logs import LOGS_DIR, open_stored_log, rooms
 
 NEWEST_LOG = "rooms-weeks"
 SNAPSHOT_DIGESTS = {
-    ("state", "rooms 2"): "0147ce12da8e468e",
-    ("history", "2"): "4bf36d1092d8a40a",
+    ("state", "rooms 3"): "0147ce12da8e468e",
+    ("history", "3"): "4bf36d1092d8a40a",
 }
 """By projection name and layout. When the saved data changes, increment the layout and record the new digest here."""
 

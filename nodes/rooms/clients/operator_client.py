@@ -109,7 +109,7 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
 
     The command's actor is not sent. It matters because a faculty can only release rooms with CAM.
     """
-    request = PlacementsRequest(command.transaction_id, command.term, *command[3:])
+    request = PlacementsRequest(command.transaction_id, command.term, *command[3:12])
     changes = tuple(Change(*change[:4]) for change in command.changes)
     is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
     if command.is_plain and is_allowed and len(changes) <= CHANGES_MAX:
@@ -201,9 +201,7 @@ class _ServerConnection:
     server's latest answer; all earlier ones were UNAVAILABLE.
     """
 
-    def __init__(
-        self, name: str, endpoint: str, request: Request, context: Context, security: SocketSecurity
-    ) -> None:
+    def __init__(self, name: str, endpoint: str, request: Request, context: Context, security: SocketSecurity) -> None:
         self._principal, self._endpoint = principals.server(name), endpoint
         self._request, self._context, self._security = request, context, security
         self._payload = payload_of(request)
@@ -235,9 +233,7 @@ class _ServerConnection:
         if self._is_open and not self.monitor.was_let_in and not self._is_answered:
             return
         self.disconnect()
-        self.socket, self.events = sockets.watched_req(
-            self._context, self._endpoint, self._principal, self._security
-        )
+        self.socket, self.events = sockets.watched_req(self._context, self._endpoint, self._principal, self._security)
         self.monitor, self._is_open, self._is_answered = AuthMonitor(self.events), True, False
         self.socket.send(self._payload, zmq.NOBLOCK)
 

@@ -123,7 +123,7 @@ class DatedOccupancy:
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
             self._report("calendar", "a correction is limited to an empty set of times")
         amended_transactions = set()
-        for faculty_id, request_id, _, hours, weeks in corrected.amendments:
+        for faculty_id, request_id, _, hours, weeks, *_ in corrected.amendments:
             transaction = faculty_id, transaction_id_of(request_id)
             amended_transactions.add(transaction)
             _reschedule(self.bookings[transaction], hours, weeks)

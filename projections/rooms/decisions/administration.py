@@ -2,25 +2,33 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
+from typing import Final
+
 from es.machine import Accepted, Decision, ReadResult
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
-from projections.rooms.decisions.field_validation import is_text, term_reason
-from projections.rooms.decisions.reserve import bad_field_result, bad_name_result
+from projections.rooms.decisions.field_validation import cut, is_text, term_reason
+from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.state import outcomes
-from projections.rooms.state.term import ClosedTermTotals
+from projections.rooms.state.outcomes import TransactionOutcome
+from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel
 
+_RELEASED_FIELDS: Final = Release._fields.index("since")
 
-def release(state: WriteModel, command: Release) -> Decision:
+
+def release(state: WriteModel, command: Release, today: date | None = None) -> Decision:
     """Release the rooms of a confirmed allocation (requirement A12).
 
     The original request keeps its result (requirement A10). A repeated release gets the first reply, even with a
-    different reason.
+    different reason or day. `today` is the primary's date, if it is known.
     """
     field = _bad_release_field(command)
     if field is not None:
@@ -40,7 +48,27 @@ def release(state: WriteModel, command: Release) -> Decision:
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
-    return Accepted((event_of(events.Released(command.faculty_id, command.reason), command.actor, request_id),), reply)
+    released = events.Released(command.faculty_id, command.reason)
+    if len(command) > _RELEASED_FIELDS:
+        try:
+            released = _dated_release(state.term_numbered(outcome.term), outcome, command, today)
+        except InvalidDates as error:
+            return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
+    return Accepted((event_of(released, command.actor, request_id),), reply)
+
+
+def _dated_release(term: Term, outcome: TransactionOutcome, command: Release, today: date | None) -> events.Released:
+    """Return the event of a release that leaves earlier meetings alone, if there were any. Raises InvalidDates."""
+    released = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
+    scope = date_scope(term.calendar, command.since, command.first).for_request(outcome.fit, term.calendar)
+    if scope.first is None or not requested_times(term.calendar, outcome.hours) - scope.times:
+        return released
+    # The sender's clock may be ahead of the primary's around midnight.
+    if today is not None and scope.first > (today + timedelta(days=1) if scope.is_default else today):
+        raise InvalidDates(
+            f"a release cannot begin after today, {today}; cancel the meetings from {scope.first} on instead"
+        )
+    return released._replace(since=str(scope.first), at=scope.times.periods())
 
 
 def close_term(state: WriteModel, command: CloseTerm) -> Decision:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from itertools import chain
 from typing import Any
 
 import msgpack
@@ -24,6 +26,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.correction_results import allocations_after, closures_after
 from projections.rooms.decisions.field_validation import cut, term_reason
+from projections.rooms.decisions.missing_rooms import missing_rooms
 from projections.rooms.decisions.quotas import lack_for_correction
 from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_fit
 from projections.rooms.decisions.requested_changes import (
@@ -36,15 +39,17 @@ from projections.rooms.decisions.requested_changes import (
     position_of,
 )
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid
+from projections.rooms.decisions.room_users import RoomUser, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
-from projections.rooms.domain.placements import Move, coverage, move_during, unchanged_meetings
+from projections.rooms.domain.placements import Move, move_during
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.state.term import Term
+from projections.rooms.state import outcomes
+from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -77,7 +82,7 @@ def correct(state: WriteModel, settings: DecisionSettings, command: Correct | Co
     except CorrectionRefused as error:
         code, message = error.args
         return ReadResult(Result(transaction_id, commands.INVALID, code, cut(message)))
-    if not any((event.changes, event.closed, event.reopened, event.amendments, event.closures)):
+    if not any((event.changes, event.closed, event.reopened, event.amendments, event.closures, event.dismissed)):
         return ReadResult(TermChangeResult(transaction_id, name))
     if (refusal := lack_for_correction(state, settings.bounds, actor, event)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
@@ -99,28 +104,6 @@ def _closure_times(closure: events.ClosedFor) -> tuple[int, Times]:
     return closure.room, Times.during([(closure.hours, closure.weeks)])
 
 
-def _missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[tuple[int | None, Times, bool]]:
-    """Yield the preferred room, times and purpose of each room that a section lacks for its new meetings.
-
-    Rooms that served all its old meetings already serve the new ones.
-    """
-    outcome, old_hours, new_hours = section.stored, section.stored.hours, section.fit.times
-    new_times = Times.of(new_hours)
-    if not section.original:
-        granted_rooms = outcome.classrooms + outcome.labs + outcome.mobile
-        yield from ((None, new_times, room not in outcome.classrooms) for room in granted_rooms)
-        return
-    added_times = new_times - unchanged_meetings(old_hours, new_hours)
-    in_breaks = scratch.in_effect(new_times, new_hours) - scratch.in_effect(Times.of(old_hours), old_hours)
-    partial = [placement for placement in section.original if placement.times != Times.of(old_hours)]
-    partial.sort(key=lambda placement: -placement.times.slot_count)
-    for (room, _, as_lab), placed_times in zip(
-        partial, coverage(placement.times for placement in partial), strict=False
-    ):
-        if missing_times := added_times | (in_breaks - placed_times):
-            yield room, missing_times, as_lab
-
-
 class _Correction:
     """One correction, tried on a scratch copy of the term. All methods raise CorrectionRefused."""
 
@@ -128,9 +111,17 @@ class _Correction:
         self._state, self._term, self._catalog = state, term, term.catalog
         self._command = CorrectPlacements(*command)
         # A correction that `Correct` can express gets one new room for each change, as its senders expect.
-        self._may_split = not self._command.is_plain
+        self._may_split = not self._command._replace(since="").is_plain
         limit = CHANGES_MAX if isinstance(command, Correct) else PLACEMENT_CHANGES_MAX
-        if max(len(command.changes), len(self._command.amendments), len(self._command.closures)) > limit:
+        if (
+            max(
+                len(command.changes),
+                len(self._command.amendments),
+                len(self._command.closures),
+                len(self._command.dismisses),
+            )
+            > limit
+        ):
             raise CorrectionRefused(commands.BAD_FIELD, f"a correction may have at most {limit} changes (cambios)")
         if isinstance(command, Correct) and not all(change.room for change in command.changes):
             raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
@@ -158,16 +149,27 @@ class _Correction:
         ]:
             raise CorrectionRefused(commands.NOT_FREE, self._no_other_room(failed_steps))
         amendments = tuple(
-            events.Amended(*section.key, section.fit.seats, section.fit.hours, section.fit.weeks)
+            events.Amended.between(section.key, section.stored.fit, section.fit)
             for section in requested_changes.sections.values() if section.fit != section.stored.fit
         )  # fmt: skip
-        event = event._replace(changes=tuple(self._changes()), amendments=amendments)
+        event = event._replace(changes=tuple(self._changes()), amendments=amendments, dismissed=self._dismissed())
         if len(msgpack.packb(event)) > ENTRY_BYTES_MAX:
             raise CorrectionRefused(
                 commands.BAD_FIELD, "too many changes (cambios) for one event; send them in several messages"
             )
         self._verify(event, closures)
         return event
+
+    def _dismissed(self) -> tuple[TransactionKey, ...]:
+        keys: dict[TransactionKey, None] = {}
+        for faculty_id, transaction_id in self._command.dismisses:
+            key = faculty_id, request_id_of(transaction_id)
+            outcome = self._state.finished(*key)
+            if outcome is None or outcome.ending != outcomes.DENIED or outcome.term != self._term.number:
+                message = f"no denied request {transaction_id} of faculty {faculty_id} is known in this term"
+                raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
+            keys[key] = None
+        return tuple(keys)
 
     def _closure_event(self) -> events.Corrected:
         """Return the event without changes and amendments, listing only rooms whose closure changes."""
@@ -201,17 +203,24 @@ class _Correction:
             for closure in room_closures
             if has_effect(closure.room, closure.closes, Times.during([closure[2:]]))
         ]
-        at = None if scope == ALWAYS or command.at is None else tuple(Period(*period) for period in command.at)
         return events.Corrected(
             number=self._term.number,
             changes=(),
             closed=closed,
             reopened=reopened,
             reason=command.reason,
-            at=at,
-            amendments=(),
+            at=self._periods(),
             closures=tuple(room_closures),
         )
+
+    def _periods(self) -> tuple[Period, ...] | None:
+        """Return the event's `at`: the command's own periods, unless its days limit them further."""
+        scope, periods = self._requested.scope, self._command.at
+        if scope == ALWAYS:
+            return None
+        if periods is not None and Times.during(periods) == scope:
+            return tuple(Period(*period) for period in periods)
+        return scope.periods()
 
     def _check_boundaries(self, closures: Iterable[tuple[int, Times]]) -> None:
         boundaries = defaultdict[int, set[int]](set)
@@ -231,9 +240,12 @@ class _Correction:
 
     def _keep_rooms(self, scratch: FreeRooms) -> None:
         for section in self._requested.sections.values():
-            if not section.is_rescheduled:
-                for room, times, _ in section.staying():
-                    scratch.take_during(self._catalog.bits[room], times, section.fit.times)
+            for room, times, _ in section.staying():
+                # An amendment may leave the room for only the meetings in its scope, so those are taken separately.
+                untouched_times = times & section.untouched if section.is_amended else times
+                other_times = NEVER if section.is_rescheduled else times - untouched_times
+                for kept_times in filter(None, (untouched_times, other_times)):
+                    scratch.take_during(self._catalog.bits[room], kept_times, section.fit.times)
 
     def _close(self, scratch: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
         named_rooms = {part: room for room in event.closed for part in positions_in(self._catalog.bits[room])}
@@ -244,23 +256,44 @@ class _Correction:
 
     def _apply_amendment(self, scratch: FreeRooms, section: AffectedAllocation) -> None:
         """Keep the rooms that are free at an amended section's times, and add steps for those that it must replace."""
-        hours, exact = section.fit.times, self._command.exact
-        for room, times, as_lab in section.staying():
-            move = Move(room, None, times, as_lab)
-            if section.is_rescheduled:
-                is_forbidden = not self._requested.may_take(section, room) and section.extends(room, times)
-                if not exact and (is_forbidden or self._catalog.bits[room] & ~scratch.free_during(times, hours)):
-                    self._requested.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
-                    continue
-                if is_forbidden:
-                    self._requested.check_allowed(section, room)
-                self._take(scratch, room, times, hours)
-            if not exact and self._catalog.rooms[room].seats < section.fit.seats:
+        exact = self._command.exact
+        for room, all_times, as_lab in section.staying():
+            move = Move(room, None, all_times - section.untouched, as_lab)
+            if not move.times or (section.is_rescheduled and not self._try_to_stay(scratch, section, move)):
+                continue
+            is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
+            if not exact and is_too_small and self._needs_larger_room(scratch, section, move):
                 self._requested.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
-            for old_room, times, as_lab in _missing_rooms(scratch, section):
+            for old_room, times, as_lab in missing_rooms(scratch, section):
                 preferred = old_room if old_room is not None and self._requested.may_take(section, old_room) else None
                 self._requested.add(Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred))
+
+    def _needs_larger_room(self, scratch: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
+        """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
+        changes_demand = section.is_rescheduled or section.sets_seats
+        return changes_demand and bool(scratch.in_effect(move.times, section.fit.times))
+
+    def _try_to_stay(self, scratch: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
+        """Take a rescheduled section's room at its new times. If that is impossible, add a step to replace it."""
+        room, times, hours = move.room, move.times, section.fit.times
+        assert room is not None
+        is_forbidden = not self._requested.may_take(section, room) and section.extends(room, times)
+        free = scratch.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
+            self._gain(scratch, section, room, times)
+        )
+        if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free):
+            self._requested.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
+            return False
+        if is_forbidden:
+            self._requested.check_allowed(section, room)
+        self._take(scratch, room, times, hours)
+        return True
+
+    def _gain(self, scratch: FreeRooms, section: AffectedAllocation, room: int, times: Times) -> Times:
+        """Return the part of `times` in which a section will use a room, but did not before."""
+        old_times = next((placement.times for placement in section.original if placement.room == room), NEVER)
+        return scratch.in_effect(times, section.fit.times) - scratch.in_effect(old_times, section.stored.hours)
 
     def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
@@ -290,6 +323,32 @@ class _Correction:
         for key, section in self._requested.sections.items():
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
                 self._take(scratch, room, times, section.fit.times)
+                if self._term.neighbors:
+                    self._check_other_terms(room, self._gain(scratch, section, room, times), is_closure=False)
+        for room, times in closures.items() if self._term.neighbors else ():
+            self._check_other_terms(room, scratch.in_effect(times - self._term.closed_times(room), ()), is_closure=True)
+
+    def _check_other_terms(self, position: int, new_times: Times, *, is_closure: bool) -> None:
+        """Refuse the correction if an overlapping term uses a room at times that are new for this term."""
+        calendar, rooms = self._term.calendar, self._catalog.bits[position]
+        if calendar is None or not rooms & self._term.taken_by_neighbors(new_times):
+            return
+        room = self._catalog.ids[position]
+        for user in chain(*(self._users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
+            if user.times.overlaps(new_times) and (user.transaction or not is_closure):
+                day = str(calendar.occurrences(user.times & new_times)[0].day)
+                program = cut(section_name(self._state, user.transaction)) if user.transaction else ""
+                use = f"it belongs to {program}" if program else "it is closed"
+                text = cut(f"room {room} is not free on {day}: {use} in term {user.term.name}")
+                values = {"room": room, "program": program, "term": user.term.name, "date": day}
+                raise CorrectionRefused(
+                    commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_IN_OTHER_TERM, values)
+                )
+
+    @cached_property
+    def _users_in_other_terms(self) -> dict[int, list[RoomUser]]:
+        assert self._term.calendar is not None
+        return users_in_other_terms(self._state, self._term, self._term.calendar)
 
     def _take(self, scratch: FreeRooms, room: int, times: Times, hours: Hours) -> None:
         self._check_free(scratch, self._catalog.bits[room], room, times, hours)
@@ -297,7 +356,7 @@ class _Correction:
 
     def _check_free(self, scratch: FreeRooms, rooms: int, position: int, times: Times, hours: Hours) -> None:
         """Refuse the correction, naming the occupant of the room at `position`, unless `rooms` are free at `times`."""
-        blocked_rooms = rooms & ~scratch.free_during(times, hours)
+        blocked_rooms = rooms & ~scratch.free_in_term(times, hours)
         if not blocked_rooms:
             return
         room, wanted_times = self._catalog.ids[position], scratch.in_effect(times, hours)

@@ -3,22 +3,42 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from typing import Any, Final
 
 from es.name_validation import NAME_RULE, is_name, name_fault
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
+    DATES_MAX,
+    DETAILS_BYTES_MAX,
+    DETAILS_MAX,
     HOLD_MS_MAX,
     HOLD_MS_MIN,
     ID_MAX,
     LABELS_ASKED_MAX,
+    ORIGIN_BYTES_MAX,
+    ORIGIN_VALUES_MAX,
     ROOMS_PER_REQUEST_MAX,
+    SCHEDULE_MAX,
     TEXT_CHARS_MAX,
+    WEEKS_MAX,
 )
-from projections.rooms.domain.meeting_times import HOURS_RULE, WEEKS_RULE, are_hours, are_weeks
-from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, Requirements
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    HOURS_RULE,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    WEEKS_RULE,
+    Span,
+    are_hours,
+    are_weeks,
+)
+from projections.rooms.domain.periods import ALL_WEEKS
+from projections.rooms.domain.requested_dates import overlapping_meeting
+from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, DatedSpan, NamedTexts, Requirements
+from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
 
 _ENGLISH: Final = {
     "salones": "classrooms",
@@ -35,6 +55,17 @@ _ENGLISH: Final = {
     "grupo": "group",
     "semanas": "weeks",
     "tambien": "also",
+    "detalles": "details",
+    "serie": "skips_breaks",
+    "calendario": "schedule",
+    "hoy": "since",
+    "desde": "first",
+    "hasta": "last",
+    "fechas": "dates",
+    "inicio": "term_start",
+    "canceladas": "cancelled",
+    "puestos_antes": "earlier_seats",
+    "origen": "origin",
 }
 """The English name of each field whose wire name differs."""
 
@@ -47,7 +78,15 @@ _MORE_CHARS: Final = len(", …")
 _COUNT_RULE: Final = f"must be 0 to {ROOMS_PER_REQUEST_MAX}, and at least one room must be requested"
 _ID_RULE: Final = f"must be 0 to {ID_MAX}"
 _LABELS_RULE: Final = f"must be at most {LABELS_ASKED_MAX} labels, printable and composed (Unicode NFC)"
+_DATE_RULE: Final = "must be a date such as 2026-08-31"
 _RULES: Final = {
+    **dict.fromkeys(("hoy", "desde", "hasta", "inicio"), _DATE_RULE),
+    "fechas": f"must be at most {DATES_MAX} meetings such as 2026-10-14 08:00-09:50, in five-minute steps",
+    "detalles": f"must be at most {DETAILS_MAX} named texts of one line each, and {DETAILS_BYTES_MAX} bytes in all",
+    "origen": f"must be at most {ORIGIN_VALUES_MAX} named texts, and {ORIGIN_BYTES_MAX} bytes in all",
+    "calendario": f"must be at most {SCHEDULE_MAX} sorted meetings that do not overlap in any week",
+    "canceladas": "must be dates such as 2026-08-31",
+    "puestos_antes": f"must be ascending dates, each with a number from 0 to {SEATS_MAX}",
     "salones": _COUNT_RULE,
     "laboratorios": _COUNT_RULE,
     "faculty_id": _ID_RULE,
@@ -135,10 +174,13 @@ def bad_field(command: Reserve) -> str | None:
         return "programa"
     if command.hold_ms is not None and not HOLD_MS_MIN <= command.hold_ms <= HOLD_MS_MAX:
         return "plazo_ms"
-    return None if command.fit is None else _bad_requirements_field(command.fit)
+    return None if command.fit is None else bad_requirements_field(command.fit)
 
 
-def _bad_requirements_field(requirements: Requirements) -> str | None:
+def bad_requirements_field(requirements: Requirements) -> str | None:
+    """Return the wire-format name of the first invalid field of a request's requirements, or None."""
+    if requirements.is_extended and (field := _bad_later_field(requirements)):
+        return field
     if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
     for field, labels in (("requiere", requirements.needs), ("prefiere", requirements.wishes)):
@@ -151,3 +193,69 @@ def _bad_requirements_field(requirements: Requirements) -> str | None:
     if requirements.also and (len(requirements.also) > FURTHER_NAMES_MAX or not all(map(is_name, requirements.also))):
         return "tambien"
     return None if not requirements.group or is_name(requirements.group) else "grupo"
+
+
+def _bad_later_field(requirements: Requirements) -> str | None:
+    for name, is_valid in _LATER_FIELD_CHECKS.items():
+        if (value := getattr(requirements, name)) and not is_valid(value):
+            return name_on_wire(name)
+    return None
+
+
+def _is_date(text: str) -> bool:
+    try:
+        return parse_date(text).year in YEARS
+    except InvalidDates:
+        return False
+
+
+def _are_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
+    names = [name for name, _ in pairs]
+    if len(pairs) > count_max or names != sorted(set(names)) or not all(map(is_name, names)):
+        return False
+    if any(_SURROGATE.search(text) for _, text in pairs):
+        return False
+    return sum(len(name.encode()) + len(text.encode()) for name, text in pairs) <= bytes_max
+
+
+def _are_details(details: NamedTexts) -> bool:
+    return _are_named_texts(details, DETAILS_MAX, DETAILS_BYTES_MAX) and all(is_name(text) for _, text in details)
+
+
+def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
+    """Return whether meetings that are listed by date are valid, and not too many."""
+    return len(dates) <= DATES_MAX and all(
+        _is_date(day)
+        and 0 <= start < end <= SLOTS_A_DAY * SLOT_MINUTES
+        and start % SLOT_MINUTES == end % SLOT_MINUTES == 0
+        for day, start, end in dates
+    )
+
+
+def _is_schedule(schedule: Sequence[Span]) -> bool:
+    times = [(start, end) for start, end, _ in schedule]
+    if len(times) > SCHEDULE_MAX or times != sorted(set(times)) or not all(map(are_hours, times)):
+        return False
+    return all(0 < weeks <= ALL_WEEKS for _, _, weeks in schedule) and overlapping_meeting(schedule) is None
+
+
+def _are_days(days: Sequence[str]) -> bool:
+    return len(days) <= WEEKS_MAX * len(DAYS) and list(days) == sorted(set(days)) and all(map(_is_date, days))
+
+
+def _are_earlier_seats(steps: Sequence[tuple[str, int]]) -> bool:
+    return _are_days([day for day, _ in steps]) and all(0 <= seats <= SEATS_MAX for _, seats in steps)
+
+
+_LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
+    "details": _are_details,
+    "schedule": _is_schedule,
+    "since": _is_date,
+    "first": _is_date,
+    "last": _is_date,
+    "dates": are_dated_spans,
+    "term_start": _is_date,
+    "cancelled": _are_days,
+    "earlier_seats": _are_earlier_seats,
+    "origin": partial(_are_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
+}

@@ -32,7 +32,7 @@ def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | 
         reason = f"the term (semester) {command.term} is spelled like the existing term {similar_term}"
         return _refusal(command, commands.SIMILAR_NAME, reason, similar_term)
     latest_request = _latest_request(state, command, term)
-    if latest_request is None or latest_request[1] != (command.classrooms, command.labs, command.fit or ANY):
+    if latest_request is None or latest_request[1] != (command.classrooms, command.labs, (command.fit or ANY).identity):
         return None
     reason = f"the program already has an identical request in this term: transaction {latest_request[0]}"
     return _refusal(command, commands.REPEATED, reason, latest_request[0])
@@ -44,21 +44,24 @@ def _refusal(command: Reserve, code: str, reason: str, known: str) -> Result:
 
 def _latest_request(
     state: WriteModel, command: Reserve, term: Term
-) -> tuple[str, tuple[int, int, Requirements]] | None:
+) -> tuple[str, tuple[int, int, tuple[object, ...]]] | None:
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     latest_request, latest_seq = None, 0
     for (_, request_id), outcome in state.confirmed(term, command.faculty_id):
         if outcome.program_id == command.program_id and outcome.seq > latest_seq:
             latest_seq = outcome.seq
-            latest_request = transaction_id_of(request_id), (outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
+            latest_request = (
+                transaction_id_of(request_id),
+                (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
+            )
     for hold in state.holds.of_term(term):
         reserved = hold.reserved
         if (reserved.faculty_id, reserved.program_id) == program and hold.seq > latest_seq:
             latest_seq = hold.seq
             latest_request = (
                 transaction_id_of(hold.request_id),
-                (reserved.asked_classrooms, reserved.asked_labs, fit_of(reserved) or ANY),
+                (reserved.asked_classrooms, reserved.asked_labs, (fit_of(reserved) or ANY).identity),
             )
     return latest_request
 

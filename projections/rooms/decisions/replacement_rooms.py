@@ -143,6 +143,8 @@ class ReplacementSearch:
 def replacement_fit(catalog: Catalog, step: Step) -> Requirements:
     """Return the requirements for a replacement room. If the request had none, require the old room's capacity."""
     requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
+    if requirements.earlier_seats:
+        requirements = requirements._replace(seats=step.section.seats_during(step.move.times))
     if requirements.seats or requirements.needs or requirements.wishes or room is None:
         return requirements
     return requirements._replace(seats=catalog.rooms[room].seats)

@@ -8,13 +8,25 @@ from typing import Final
 
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
-from projections.rooms.decisions.field_validation import bad_field_reason
-from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
-from projections.rooms.domain.meeting_times import are_hours, are_weeks
+from projections.rooms.decisions.amendments import amended
+from projections.rooms.decisions.field_validation import bad_field_reason, bad_requirements_field
+from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.periods import ALWAYS, NEVER, PERIODS_MAX, Period, Times
-from projections.rooms.domain.placements import Move, Placements, coverage, move_during, moved, rescheduled
+from projections.rooms.domain.placements import (
+    Move,
+    Placements,
+    coverage,
+    move_during,
+    moved,
+    rescheduled,
+    unchanged_meetings,
+    whole_meetings,
+)
+from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import is_weekly, occupied, requested_times
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, occupied, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import is_operator
 from projections.rooms.state import outcomes
@@ -56,10 +68,25 @@ class AffectedAllocation:
     boundaries: set[int] = field(default_factory=set)
     levels: list[Times] | None = None
     """The `coverage` of `placements`, once it has been needed."""
+    scope: Times = ALWAYS
+    """The times to which the correction applies for this allocation."""
+    calendar: TermCalendar | None = None
+    sets_seats: bool = False
 
     @property
     def is_rescheduled(self) -> bool:
         return self.fit.times != self.stored.fit.times
+
+    @property
+    def untouched(self) -> Times:
+        """The meetings outside the correction's scope, such as past ones, which an amendment must leave alone."""
+        if self.scope == ALWAYS:
+            return NEVER
+        unchanged = unchanged_meetings(self.stored.hours, self.fit.times)
+        return unchanged - whole_meetings(self.fit.times, self.scope)
+
+    def seats_during(self, times: Times) -> int:
+        return seats_during(self.fit, times, self.calendar)
 
     def extends(self, room: int, times: Times) -> bool:
         """Return whether having `room` at `times` is more than the section had before the correction."""
@@ -103,18 +130,32 @@ def add_boundaries(boundaries: set[int], sets: Iterable[Times], subject: str) ->
 
 def scope_of(term: Term, command: CorrectPlacements) -> Times:
     """Return the times to which a correction applies. Raises CorrectionRefused if there are none."""
+    return _date_scope(term, command).times
+
+
+def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
+    calendar = term.calendar
+    try:
+        scope = date_scope(calendar, command.since if command.at is None else "", command.first, command.last)
+    except InvalidDates as error:
+        raise CorrectionRefused(commands.BAD_FIELD, str(error)) from None
     if command.at is None:
-        return ALWAYS
-    if command.amendments:
-        raise CorrectionRefused(commands.BAD_FIELD, "amendments (necesita) cannot be limited to dates (cuando)")
+        return scope
+    if not all(amendment.cancels or amendment.dates for amendment in command.amendments):
+        raise CorrectionRefused(
+            commands.BAD_FIELD, "amendments (necesita) are limited by days (desde, hasta), not by cuando"
+        )
     if not 0 < len(command.at) <= PERIODS_MAX or not all(Period(*period).is_valid for period in command.at):
         rule = f"must be 1 to {PERIODS_MAX} periods with hours, weeks or both; omit it for the whole term"
         raise CorrectionRefused(commands.BAD_FIELD, f"at (cuando) {rule}")
-    scope, calendar = Times.during(command.at), term.calendar
-    if calendar is not None and not command.exact and not occupied(calendar, scope):
+    times = Times.during(command.at)
+    if not any(weeks for _, weeks in command.at):  # hours alone name no dates, so the default applies
+        scope = _date_scope(term, command._replace(at=None))
+    times &= scope.times
+    if calendar is not None and not command.exact and not occupied(calendar, times):
         message = f"at (cuando) has no date within the term, {calendar.first} to {calendar.last}"
         raise CorrectionRefused(commands.BAD_FIELD, message)
-    return scope
+    return scope._replace(times=times, is_default=False)
 
 
 class RequestedChanges:
@@ -122,15 +163,19 @@ class RequestedChanges:
 
     def __init__(self, state: WriteModel, term: Term, command: CorrectPlacements) -> None:
         self._state, self._term, self._command = state, term, command
-        self.scope = scope_of(term, command)
+        self._date_scope = _date_scope(term, command)
+        self.scope = self._date_scope.times
         self.sections: dict[TransactionKey, AffectedAllocation] = {}
         self.steps: list[Step] = []
         for amendment in command.amendments:
-            self._add_amendment(amendment)
+            self._add_amendment(Amendment(*amendment))
         for change in command.changes:
             self._add_change(PlacementChange(*change))
         for section in self.sections.values():
             self._check_additions(section)
+        is_undivided = all(section.scope == ALWAYS for section in self.sections.values())
+        if is_undivided and not (command.closes or command.reopens):
+            self.scope = ALWAYS  # the default had no effect, so the event needs no dates
 
     def add(self, step: Step) -> None:
         self.steps.append(step)
@@ -163,28 +208,37 @@ class RequestedChanges:
             problem = f"has no room {room} now" if room else "was released"
             raise CorrectionRefused(commands.OVERTAKEN, f"{label} {problem}")
         requirements, placements = self._state.placements(key)
-        self.sections[key] = AffectedAllocation(key, label, outcome, requirements, placements, placements)
+        self.sections[key] = AffectedAllocation(
+            key,
+            label,
+            outcome,
+            requirements,
+            placements,
+            placements,
+            scope=self._date_scope.for_request(requirements, term.calendar).times,
+            calendar=term.calendar,
+        )
         return self.sections[key]
 
     def _add_amendment(self, amendment: Amendment) -> None:
         section = self._section(amendment.faculty_id, amendment.transaction_id)
-        values = {name: value for name, value in amendment._asdict().items() if name in Requirements._fields}
-        values = {name: value for name, value in values.items() if value is not None}
-        if section.is_amended or not values:
-            rule = "must name each transaction once, with seats (puestos), hours (horario) or weeks (semanas)"
+        if section.is_amended or not (amendment.values or amendment.cancels):
+            rule = "must name each transaction once, with a value to change"
             raise CorrectionRefused(commands.BAD_FIELD, f"amendments (necesita) {rule}")
-        requirements, calendar = section.fit._replace(**values), self._term.calendar
-        for name, is_valid in (
-            ("puestos", 0 <= requirements.seats <= SEATS_MAX),
-            ("horario", are_hours(requirements.hours)),
-            ("semanas", are_weeks(requirements.weeks)),
-        ):
-            if not is_valid:
-                raise CorrectionRefused(commands.BAD_FIELD, bad_field_reason(name))
-        if requirements.weeks and not requirements.hours:
-            raise CorrectionRefused(commands.BAD_FIELD, "weeks (semanas) need hours (horario)")
+        calendar = self._term.calendar
+        if self._command.exact:
+            requirements = section.fit._replace(**amendment.values)
+        else:
+            _check_values(section.fit._replace(**amendment.values | {"details": ()}))
+            try:
+                scope = self._date_scope.for_request(section.fit, calendar)
+                requirements = amended(section.fit, amendment, scope, calendar)
+            except InvalidDates as error:
+                name = section_name(self._state, section.key)
+                raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
+        _check_values(requirements)
         section.placements = rescheduled(section.placements, section.fit.times, requirements.times)
-        section.fit, section.is_amended = requirements, True
+        section.fit, section.is_amended, section.sets_seats = requirements, True, amendment.seats is not None
         is_checked = section.is_rescheduled and not self._command.exact
         if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
             message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
@@ -209,7 +263,9 @@ class RequestedChanges:
                 message = "two changes (cambios) name the same room of one transaction"
                 raise CorrectionRefused(commands.BAD_FIELD, message)
             section.leaving[move.room] = vacated_times | move.times
-        is_limited = command.at is not None and not (change.hours or change.weeks or command.exact)
+        is_limited = (command.at is not None or section.scope != ALWAYS) and not (
+            change.hours or change.weeks or command.exact
+        )
         if is_limited and not occupied(self._term.calendar, move.times, is_weekly(section.fit.times)):
             if change.to is None:
                 return  # the section does not meet on these dates, so it needs no other room
@@ -221,7 +277,7 @@ class RequestedChanges:
         period, hours = Period(change.hours, change.weeks), section.fit.times
         if any(period) and not period.is_valid:
             raise CorrectionRefused(commands.BAD_FIELD, "a change (cambios) has invalid hours or weeks")
-        scope = Times.during([period]) if any(period) else self.scope
+        scope = Times.during([period]) if any(period) else section.scope
         if not hours:
             placement_times = () if section.boundaries else (placement.times for placement in section.placements)
             add_boundaries(section.boundaries, (scope, *placement_times), f"the placements of {section.label}")
@@ -262,6 +318,13 @@ class RequestedChanges:
             step.move = step.move._replace(as_lab=as_lab)
             levels = coverage([times], levels)
             classroom_levels = classroom_levels if as_lab else coverage([times], classroom_levels)
+
+
+def _check_values(requirements: Requirements) -> None:
+    if requirements.weeks and not requirements.hours:
+        raise CorrectionRefused(commands.BAD_FIELD, "weeks (semanas) need hours (horario)")
+    if (field_name := bad_requirements_field(requirements)) is not None:
+        raise CorrectionRefused(commands.BAD_FIELD, bad_field_reason(field_name))
 
 
 def _granted_count(section: AffectedAllocation) -> int:

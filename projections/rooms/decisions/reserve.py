@@ -6,10 +6,11 @@ invalid input is refused rather than raised.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import date
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
@@ -29,11 +30,11 @@ from projections.rooms.decisions.prechecks import no_such_room, slip_in
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
-from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.domain.requested_dates import as_retry_of, from_day, has_met, resolve_dates
+from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.domain.tuple_compatibility import all_fields
-from projections.rooms.events import event_of, faculty_actor
+from projections.rooms.events import Reserved, event_of, faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
 from projections.rooms.policies.planned import planned_room
@@ -43,10 +44,9 @@ from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
-_ComparedValues: TypeAlias = tuple[int, str, int, int, bool, Requirements]
 _COMPARED_FIELDS: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
-_REQUIREMENT_FIELDS: Final = tuple(map(name_on_wire, Requirements._fields))
-"""The wire names of the values that `_compared_values` returns. The requirements come last."""
+_IDENTITY_FIELDS: Final = tuple(map(name_on_wire, (*Requirements._fields[:FLAT_FIELDS], "first", "last", "dates")))
+"""The wire names of the values that distinguish a retry from a different request."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -55,6 +55,7 @@ class DecisionSettings:
 
     Events record the outcome of each decision, so replay does not need it. `terms` lists the terms that requests may
     name; None allows any. The first request for a term opens it, with its dates from `calendars` if there are any.
+    `today` converts a log time to the cluster's date; without it, the primary knows only the dates in messages.
     """
 
     catalog: Catalog
@@ -63,6 +64,7 @@ class DecisionSettings:
     bounds: Quotas
     terms: frozenset[str] | None = None
     calendars: Mapping[str, TermCalendar] | None = None
+    today: Callable[[int], date] | None = None
 
     def calendar_of(self, term: str) -> TermCalendar | None:
         return self.calendars.get(term) if self.calendars else None
@@ -95,6 +97,27 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
         bad_name = _bad_new_name(state, command, request_id)
         if bad_name is not None:
             return ReadResult(bad_name_result(command.transaction_id, *bad_name))
+    return _decide_new(state, settings, command, term, request_id, now_us)
+
+
+def _decide_new(
+    state: WriteModel,
+    settings: DecisionSettings,
+    command: Reserve,
+    term: Term | None,
+    request_id: str | bytes,
+    now_us: int,
+) -> Decision:
+    """Decide a request whose transaction id is new. `term` is None if the request would open it."""
+    sender_day = ""
+    if command.fit is not None:
+        sender_day = command.fit.since
+        try:
+            command = _with_resolved_dates(
+                command, command.fit, settings.calendar_of(command.term) if term is None else term.calendar
+            )
+        except InvalidDates as error:
+            return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
     if command.checks and (mistake := slip_in(state, command, term)) is not None:
         return ReadResult(mistake)
     # A term for which an operator supplied the rooms need not be in the configuration.
@@ -102,12 +125,31 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
         suffix = "is not listed in the configuration (terms)"
         unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
         return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
-    if command.fit is not None and (unsatisfiable := _refuse_unsatisfiable(settings, command, command.fit, term)):
-        return ReadResult(unsatisfiable)
+    unsatisfiable = None
+    if command.fit is not None:
+        unsatisfiable = _refuse_unsatisfiable(settings, command, command.fit, term)
+        # A list row that no room could satisfy is recorded, so that it stays on the list of pending decisions.
+        if unsatisfiable and not (command.fit.origin and unsatisfiable.code == commands.NO_SUCH_ROOM and term):
+            return ReadResult(unsatisfiable)
+    is_known = (command.faculty_id, command.program_id) in state.programs
     refusal = lack_for(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
     if refusal is not None:
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
-    return _propose(state, settings, command, request_id, now_us)
+    if unsatisfiable and term:
+        return Accepted(_unsatisfiable_events(state, command, term, request_id), unsatisfiable)
+    return _propose(state, settings, command, request_id, now_us, sender_day)
+
+
+def _with_resolved_dates(command: Reserve, requirements: Requirements, calendar: TermCalendar | None) -> Reserve:
+    resolved = resolve_dates(requirements, calendar)
+    return command if resolved is requirements else command._replace(fit=None if resolved == ANY else resolved)
+
+
+def _unsatisfiable_events(state: WriteModel, command: Reserve, term: Term, request_id: str | bytes) -> list[Event]:
+    actor = faculty_actor(command.faculty_id)
+    request = command.faculty_id, command.program_id, term.number, command.classrooms, command.labs, command.partial
+    denied = events.Denied(*request, BY_FIT.number, commands.NO_SUCH_ROOM, *events.requirement_fields(command.fit))
+    return [*_registrations(state, command, actor, request_id), event_of(denied, actor, request_id)]
 
 
 def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
@@ -182,7 +224,9 @@ def _refuse_unsatisfiable(
         return invalid(command.transaction_id, commands.NO_SUCH_ROOM, reason)
     calendar = settings.calendar_of(command.term) if term is None else term.calendar
     if calendar is not None and not requested_times(calendar, requirements.times):
-        reason = f"the request has no meeting within the term, {calendar.first} to {calendar.last}"
+        reason = (
+            f"the request has no meeting within the term, {requirements.since or calendar.first} to {calendar.last}"
+        )
         return invalid(command.transaction_id, commands.BAD_FIELD, reason)
     return None
 
@@ -212,34 +256,33 @@ def _sorted_terms(terms: frozenset[str]) -> tuple[str, ...]:
     return tuple(sorted(terms))
 
 
-def _conflict_result(command: Reserve, stored_values: _ComparedValues) -> ReadResult:
-    pairs = zip(
-        (*_COMPARED_FIELDS, *_REQUIREMENT_FIELDS),
-        _flatten(stored_values),
-        _flatten(_compared_values(command)),
-        strict=True,
+def _differing_fields(
+    command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored: Requirements
+) -> list[str]:
+    """Return the wire names of the values in which a request differs from the first one with its transaction id."""
+    requested = as_retry_of(stored, command.fit or ANY, term.calendar)
+    old = (
+        first_request.program_id,
+        term.name,
+        first_request.asked_classrooms,
+        first_request.asked_labs,
+        first_request.partial,
+        *stored.identity,
     )
-    reason = conflict_reason(field for field, stored_value, sent_value in pairs if stored_value != sent_value)
-    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, reason))
+    new = (command.program_id, command.term, command.classrooms, command.labs, command.partial, *requested.identity)
+    values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
+    return [field for field, old_value, new_value in values if old_value != new_value]
 
 
-def _flatten(compared_values: _ComparedValues) -> tuple[object, ...]:
-    *values, requirements = compared_values
-    return *values, *all_fields(requirements)
+def _conflict_result(command: Reserve, fields: list[str]) -> ReadResult:
+    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, conflict_reason(fields)))
 
 
 def _repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
     reserved = hold.reserved
-    stored_values = (
-        reserved.program_id,
-        hold.term.name,
-        reserved.asked_classrooms,
-        reserved.asked_labs,
-        reserved.partial,
-        events.fit_of(reserved) or ANY,
-    )
-    if stored_values != _compared_values(command):
-        return _conflict_result(command, stored_values)
+    requirements = events.fit_of(reserved)
+    if differing := _differing_fields(command, hold.term, reserved, requirements or ANY):
+        return _conflict_result(command, differing)
     deadline_us = state.holds.deadline_us(hold)
     if now_us >= deadline_us:
         return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
@@ -251,34 +294,20 @@ def _repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -
             names(reserved.labs),
             names(reserved.mobile),
             deadline_us,
-            command.fit,
+            requirements,
         ),
         hold.seq,
     )
 
 
 def _repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
-    term = state.term_numbered(outcome.term).name
-    stored_values = (
-        outcome.program_id,
-        term,
-        outcome.asked_classrooms,
-        outcome.asked_labs,
-        outcome.partial,
-        outcome.fit,
-    )
-    original_values = (
-        *stored_values[:-1],
-        state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome),
-    )
-    if _compared_values(command) not in (stored_values, original_values):
-        return _conflict_result(command, stored_values)
+    """Answer a retry, which may repeat the original request or the request as it was amended since."""
+    term = state.term_numbered(outcome.term)
+    original = state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome)
+    differing = _differing_fields(command, term, outcome, outcome.fit)
+    if differing and _differing_fields(command, term, outcome, original):
+        return _conflict_result(command, differing)
     return ReadResult(_result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
-
-
-def _compared_values(command: Reserve) -> _ComparedValues:
-    """Return the values that distinguish a retry from a different request with the same faculty and transaction id."""
-    return command.program_id, command.term, command.classrooms, command.labs, command.partial, command.fit or ANY
 
 
 def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:
@@ -298,6 +327,10 @@ def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome:
         is_unchanged = outcome.now is None and current_rooms == names(outcome.positions)
         return result if is_unchanged else result._replace(now=current_rooms)
     if outcome.ending == outcomes.DENIED:
+        if outcome.fit.origin and (
+            reason := no_such_room(catalog, outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
+        ):
+            return invalid(transaction_id, commands.NO_SUCH_ROOM, reason)
         return _denied_result(transaction_id, catalog, faculty_id, outcome.asked_labs, outcome.fit)
     return _rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timed_out(transaction_id)
 
@@ -342,7 +375,12 @@ def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, 
 
 
 def _propose(
-    state: WriteModel, settings: DecisionSettings, command: Reserve, request_id: str | bytes, now_us: int
+    state: WriteModel,
+    settings: DecisionSettings,
+    command: Reserve,
+    request_id: str | bytes,
+    now_us: int,
+    sender_day: str = "",
 ) -> Accepted | Refused:
     """Choose rooms for a new request, or deny it.
 
@@ -355,23 +393,32 @@ def _propose(
     term = state.terms.get(command.term)
     if term is None:
         term = Term(command.term, state.terms_ever + 1, settings.catalog)
+        term.timetable.calendar = settings.calendar_of(term.name)
+        term.neighbors = state.overlapping_terms(term.name, term.calendar)
         new_events += [*opening(state, term, actor, request_id), *configured_dates(settings, term, request_id)]
     catalog = term.catalog
+    selection, policy_number, shortages = _select_rooms(settings, command, term)
+    if commands.NOT_ENOUGH_ROOMS in shortages and (
+        limited := _without_past(settings, command, term, now_us, sender_day)
+    ):
+        # Past meetings block nothing, also for senders that do not know about dates.
+        second_try = _select_rooms(settings, limited, term)
+        if _room_count(second_try[0]) > _room_count(selection):
+            command, (selection, policy_number, shortages) = limited, second_try
     faculty_id, classrooms, labs, requirements = command.faculty_id, command.classrooms, command.labs, command.fit
     hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
-    free = (term.free if requirements is None else term.free_at(requirements.times)) & catalog.open_to(faculty_id)
-    selection, policy_number = _select_rooms(settings, command, catalog, free)
-    shortages = _shortages(command, selection, free & catalog.labs)
     if shortages and state.holds.are_overdue(now_us):
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
     request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
     if selection is None:
-        denied = events.Denied(*request_fields, commands.NOT_ENOUGH_ROOMS, *(requirements or ANY))
+        denied = events.Denied(*request_fields, commands.NOT_ENOUGH_ROOMS, *events.requirement_fields(requirements))
         new_events.append(event_of(denied, actor, request_id))
         reply = _denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
     else:
-        reserved = events.Reserved._make((*request_fields, hold_ms, *selection, *(requirements or ANY)))
+        reserved = events.Reserved._make(
+            (*request_fields, hold_ms, *selection, *events.requirement_fields(requirements))
+        )
         new_events.append(event_of(reserved, actor, request_id))
         names = catalog.names
         rooms = names(selection.classrooms), names(selection.labs), names(selection.mobile)
@@ -390,16 +437,38 @@ def _propose(
 
 
 def _select_rooms(
-    settings: DecisionSettings, command: Reserve, catalog: Catalog, free: int
-) -> tuple[RoomSelection | None, int]:
-    """Return the rooms for a request, or None for a denial, and the number of the policy that decided it."""
-    classrooms, labs, requirements = command.classrooms, command.labs, command.fit
+    settings: DecisionSettings, command: Reserve, term: Term
+) -> tuple[RoomSelection | None, int, tuple[str, ...]]:
+    """Return the rooms for a request or None for a denial, the number of the deciding policy, and its shortages."""
+    catalog, classrooms, labs, requirements = term.catalog, command.classrooms, command.labs, command.fit
+    free = term.free_at(() if requirements is None else requirements.times) & catalog.open_to(command.faculty_id)
+    selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
         selection = planned_room(catalog, free, classrooms, labs, requirements or ANY, room)
-        if selection is not None:
-            return selection, PLANNED
-    policy = settings.policy if requirements is None else BY_FIT
-    return choose(policy, catalog, free, classrooms, labs, command.partial, requirements), policy.number
+    if selection is None:
+        policy = settings.policy if requirements is None else BY_FIT
+        selection = choose(policy, catalog, free, classrooms, labs, command.partial, requirements)
+        policy_number = policy.number
+    return selection, policy_number, _shortages(command, selection, free & catalog.labs)
+
+
+def _room_count(selection: RoomSelection | None) -> int:
+    return sum(map(len, selection or ()))
+
+
+def _without_past(
+    settings: DecisionSettings, command: Reserve, term: Term, now_us: int, sender_day: str
+) -> Reserve | None:
+    """Return the request limited to today onward, or None if it names its own dates or the term is not running."""
+    requirements, calendar = command.fit or ANY, term.calendar
+    if calendar is None or requirements.weeks or requirements.schedule or requirements.first:
+        return None
+    today = parse_date(sender_day) if sender_day else settings.today and settings.today(now_us)
+    if not today or not has_met(requirements.times, calendar, today):
+        return None
+    limited = from_day(requirements, calendar, today)
+    has_future = limited.schedule and requested_times(calendar, limited.times)
+    return command._replace(fit=limited) if has_future else None
 
 
 def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:

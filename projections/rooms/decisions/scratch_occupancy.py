@@ -26,7 +26,12 @@ class FreeRooms:
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
-        return self.free | self.timetable.free_at(hours) if hours else self.free
+        free = self.free | self.timetable.free_at(hours) if hours else self.free
+        return free & ~self.taken_by_neighbors(Times.of(hours), hours) if self._term.neighbors else free
+
+    def taken_by_neighbors(self, times: Times, hours: Hours) -> int:
+        """Return the rooms that terms with overlapping dates use at these times."""
+        return self._term.taken_by_neighbors(self.in_effect(times, hours)) if self._term.neighbors else 0
 
     def leave(self, taker: TransactionKey, rooms: int, hours: Hours) -> None:
         """Mark rooms as vacated by the transaction `taker`."""
@@ -44,6 +49,10 @@ class FreeRooms:
         return occupied(self._term.calendar, times, is_weekly(hours))
 
     def free_during(self, times: Times, hours: Hours) -> int:
+        return self.free_in_term(times, hours) & ~self.taken_by_neighbors(times, hours)
+
+    def free_in_term(self, times: Times, hours: Hours) -> int:
+        """Return the rooms that this term does not use at these times, whatever other terms do."""
         if times == ALWAYS and not hours:
             return self.free
         return self.free | self.timetable.free_during(self.in_effect(times, hours))

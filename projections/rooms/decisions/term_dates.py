@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date
+from typing import Any, Final, NamedTuple
 
 from es.machine import Accepted, Decision, ReadResult, Refused
 from es.name_validation import is_name
@@ -12,23 +14,28 @@ from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTe
 from projections.rooms.decisions.field_validation import cut, term_reason
 from projections.rooms.decisions.quotas import lack_for_list
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid, opening
+from projections.rooms.decisions.room_users import Collision, collisions
 from projections.rooms.decisions.scratch_occupancy import section_name
-from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.meeting_times import clock, weeks_in
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import (
     InvalidCalendar,
     InvalidDates,
     TermCalendar,
     is_weekly,
-    occupied,
     parse_break,
     parse_date,
+    requested_times,
 )
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
+
+_NAMED_MAX: Final = 20
+"""Maximum number of bookings that a refusal names."""
 
 
 def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTermDates) -> Decision:
@@ -65,9 +72,7 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
             return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     elif calendar == term.calendar:
         return ReadResult(reply)
-    elif (
-        reason := _moved_week_one_reason(state, term, calendar) or _conflict_reason(state, term, calendar)
-    ) is not None:
+    elif (reason := _refusal_reason(state, term, calendar)) is not None:
         return ReadResult(invalid(transaction_id, commands.NOT_FREE, reason))
     dates_event = event_of(events.TermDated(term.number, *calendar.to_plain()), actor, request_id)
     return Accepted([*new_events, dates_event], reply)
@@ -86,41 +91,120 @@ def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> Term
     return TermCalendar(first, last, (*breaks.values(), *map(parse_break, command.pauses)))
 
 
-def _moved_week_one_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
-    """Return a reason if the new dates would shift limited corrections or bookings, which are stored by week number."""
-    if (old_calendar := term.calendar) is None or old_calendar.week_one == calendar.week_one:
-        return None
-    prefix, values = (
-        f"week 1 must still begin on {old_calendar.week_one}, because",
-        {"week_one": str(old_calendar.week_one)},
+def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
+    """Return why an open term cannot get this calendar, or None if it can."""
+    bookings = list(_bookings_by_week(state, term))
+    return (
+        _moved_week_one_reason(state, term, calendar, bookings)
+        or _dropped_meetings_reason(state, calendar, bookings)
+        or _conflict_reason(state, term, calendar)
     )
-    if term.split or term.closures:
-        text = f"{prefix} rooms have been closed or moved for some dates; undo those corrections first"
-        return DetailedReason.of(text, ReasonCode.WEEK_ONE_FIXED, values)
-    for allocation in state.allocations(term):
-        if weeks_in(allocation.hours) and (meetings := old_calendar.occurrences(Times.of(allocation.hours))):
-            name, day = section_name(state, (allocation.faculty_id, allocation.request_id)), str(meetings[0].day)
-            text = f"{prefix} the booking of {name} on {day} would move to another date; release it first"
-            return DetailedReason.of(cut(text), ReasonCode.WEEK_ONE_FIXED, values | {"section": cut(name), "date": day})
-    return None
+
+
+class _Booking(NamedTuple):
+    """A request whose meetings are stored by week number, and the calendar that gave those weeks their dates."""
+
+    transaction: TransactionKey
+    requirements: Requirements
+    calendar: TermCalendar
+
+
+def _bookings_by_week(state: WriteModel, term: Term) -> Iterator[_Booking]:
+    requests = [(transaction, outcome.fit) for transaction, outcome in state.confirmed(term)]
+    for hold in state.holds.of_term(term):
+        requests.append(((hold.reserved.faculty_id, hold.request_id), events.fit_of(hold.reserved) or ANY))
+    for transaction, requirements in requests:
+        if weeks_in(requirements.times) and (calendar := counting_calendar(requirements, term.calendar)) is not None:
+            yield _Booking(transaction, requirements, calendar)
+
+
+def _moved_week_one_reason(
+    state: WriteModel, term: Term, calendar: TermCalendar, bookings: Sequence[_Booking]
+) -> str | None:
+    """Return a reason if the new dates would shift limited corrections or bookings, which are stored by week number."""
+    old_calendar = term.calendar
+    if old_calendar and old_calendar.week_one != calendar.week_one and (term.split or term.closures or term.past):
+        week_one = str(old_calendar.week_one)
+        text = (
+            f"week 1 must still begin on {week_one}, because rooms have been closed, moved or released for some dates"
+        )
+        return DetailedReason.of(text, ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one})
+    shifted = {
+        booking: meetings[0].day
+        for booking in bookings
+        if booking.calendar.week_one != calendar.week_one
+        and (meetings := booking.calendar.occurrences(Times.of(booking.requirements.times)))
+    }
+    if not shifted:
+        return None
+    week_one = str(next(iter(shifted)).calendar.week_one)
+    values, names = _named_bookings(state, shifted)
+    text = f"week 1 must begin on {week_one}, because these bookings would move to other dates: {names}"
+    return DetailedReason.of(cut(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
+
+
+def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings: Sequence[_Booking]) -> str | None:
+    """Return a reason if bookings for specific dates would lose meetings that fall outside the new dates.
+
+    A series follows the term's first day and, unless it has a last day of its own, the term's last day.
+    """
+    dropped = {}
+    for booking in bookings:
+        requirements, hours = booking.requirements, booking.requirements.times
+        lost = requested_times(booking.calendar, hours) - calendar.days(calendar.first, calendar.last)
+        if is_weekly(hours) and requested_times(calendar, hours):
+            has_own_end = requirements.last or requirements.weeks
+            lost &= calendar.days(
+                None if requirements.first else calendar.first, None if has_own_end else calendar.last
+            )
+        days = [occurrence.day for occurrence in booking.calendar.occurrences(lost)]
+        # Meetings of a series that were moved to another time are on specific dates too.
+        days += [day for text, _, _ in requirements.dates if (day := parse_date(text)) not in calendar]
+        if days:
+            dropped[booking] = min(days)
+    if not dropped:
+        return None
+    values, names = _named_bookings(state, dropped)
+    text = f"these bookings would lose meetings outside the new dates; cancel or move them first: {names}"
+    return DetailedReason.of(cut(text), ReasonCode.DATES_DROPPED, values)
+
+
+def _named_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tuple[dict[str, Any], str]:
+    """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
+    named = [(cut(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()][:_NAMED_MAX]
+    values = {
+        "section": named[0][0],
+        "date": named[0][1],
+        "sections": [name for name, _ in named],
+        "dates": [day for _, day in named],
+        "more": len(days) - len(named),
+    }
+    return values, ", ".join(f"{name} on {day}" for name, day in named)
 
 
 def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
-    """Describe a date on which a room would be booked twice or used while closed, or return None."""
-    users = defaultdict[int, list[tuple[TransactionKey | None, Times]]](list)
-    for room, times in term.closures.items():
-        users[room].append((None, occupied(calendar, times)))
-    for allocation, position, placed_times in state.occupants(term):
-        key = allocation.faculty_id, allocation.request_id
-        times = occupied(calendar, placed_times, is_weekly(allocation.hours))
-        for room in positions_in(term.catalog.bits[position]):
-            for other_key, other_times in users[room]:
-                if times.overlaps(other_times):
-                    day, start, _ = calendar.occurrences(times & other_times)[0]
-                    names = [cut(section_name(state, user)) for user in (key, other_key) if user is not None]
-                    values: dict[str, Any] = {"room": term.catalog.ids[room], "date": str(day), "time": clock(start)}
-                    text = "room {room} would be used on {date} at {time} by ".format(**values) + " and ".join(names)
-                    text += " while it is closed" if other_key is None else ""
-                    return DetailedReason.of(cut(text), ReasonCode.DATES_CONFLICT, values | {"sections": names})
-            users[room].append((key, times))
+    """Describe a date on which a room would be booked twice or used while closed, or return None.
+
+    A collision with another term that already exists, as older logs may have, does not count.
+    """
+
+    def key(collision: Collision) -> tuple[object, ...]:
+        return collision.room, collision.user.transaction, collision.other.term.name, collision.other.transaction
+
+    existing = defaultdict[object, Times](Times)
+    if term.neighbors and term.calendar is not None:
+        for collision in collisions(state, term, term.calendar):
+            existing[key(collision)] |= term.calendar.convert(collision.times, calendar)
+    for collision in collisions(state, term, calendar):
+        if new_times := collision.times - existing[key(collision)]:
+            day, start, _ = calendar.occurrences(new_times)[0]
+            transactions = [user.transaction for user in (collision.user, collision.other) if user.transaction]
+            names = [cut(section_name(state, transaction)) for transaction in transactions]
+            values: dict[str, Any] = {"room": term.catalog.ids[collision.room], "date": str(day), "time": clock(start)}
+            text = "room {room} would be used on {date} at {time} by ".format(**values) + " and ".join(names)
+            text += " while it is closed" if len(transactions) == 1 else ""
+            if collision.other.term is not term:
+                values["term"] = collision.other.term.name
+                text += f" (term {collision.other.term.name})"
+            return DetailedReason.of(cut(text), ReasonCode.DATES_CONFLICT, values | {"sections": names})
     return None

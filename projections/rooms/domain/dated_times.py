@@ -6,7 +6,7 @@ from datetime import date
 from itertools import groupby
 from typing import NamedTuple
 
-from projections.rooms.domain.meeting_times import Hours, meetings
+from projections.rooms.domain.meeting_times import Hours, spans_of
 from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, occupied
 
@@ -41,7 +41,7 @@ class DatedTimes(NamedTuple):
         if (calendar := self.calendar) is None:
             return []
         times = self.times
-        times_by_meeting = (times & Times.of(meeting) for meeting in meetings(self.hours or WHOLE_DAYS))
+        times_by_meeting = (times & Times((span,)) for span in spans_of(self.hours or WHOLE_DAYS))
         return sorted(occurrence for meeting in times_by_meeting for occurrence in calendar.occurrences(meeting))
 
     def date_ranges(self) -> list[tuple[date, date]]:

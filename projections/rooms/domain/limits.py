@@ -26,6 +26,20 @@ LABELS_ASKED_MAX: Final = 8
 MEETINGS_MAX: Final = 21
 """Maximum number of weekly meetings in a request: three per day."""
 
+DATES_MAX: Final = 100
+"""Maximum number of meetings that a request lists by date, including meetings that were moved to another time."""
+
+SCHEDULE_MAX: Final = 128
+"""Maximum number of different weekdays and times among a request's meetings, including those that it used to have."""
+
+DETAILS_MAX: Final = 8
+DETAILS_BYTES_MAX: Final = 1_024
+"""Maximum number of a request's details, and their total size in UTF-8, including their names."""
+
+ORIGIN_VALUES_MAX: Final = 32
+ORIGIN_BYTES_MAX: Final = 4_096
+"""The same limits for the imported values that a request records."""
+
 WEEKS_MAX: Final = 53
 """Maximum number of weeks in a term."""
 

@@ -1,7 +1,7 @@
 """Meeting times of a request: weekly time slots, the weeks of the term in which they apply, and overlap tests.
 
-Weeks are counted from the first week of the term. Only this module, `state.term` and the checker depend on the layout
-of `Hours`; other modules treat it as opaque.
+Weeks are counted from the first week of the term. Only this module and the checker depend on the layout of `Hours`;
+other modules treat it as opaque.
 """
 
 from __future__ import annotations
@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain, starmap
+from functools import lru_cache
+from itertools import chain, product, starmap
 from typing import Final, TypeAlias
 
 from projections.rooms.domain.limits import MEETINGS_MAX, WEEK_TEXTS_MAX, WEEKS_MAX
@@ -25,9 +26,19 @@ _RUN: Final = re.compile(r"([1-9]\d?)(?:-([1-9]\d?))?", re.ASCII)
 Hours: TypeAlias = tuple[int, ...]
 """Meeting times as a flat, sorted tuple: the start slot and the exclusive end slot of each meeting.
 
-If the meetings apply only in some weeks, the `Weeks` bitmask is appended (`in_weeks`). An empty tuple means all week,
-every week.
+If the meetings apply only in some weeks, one more number is appended: the `Weeks` bitmask that all of them share
+(`in_weeks`), or the weeks of each meeting (`scheduled`). An empty tuple means all week, every week.
 """
+
+Span: TypeAlias = tuple[int, int, Weeks]
+"""A start slot and an exclusive end slot within one day, and the weeks in which they apply."""
+
+ALL_WEEKS: Final[Weeks] = (1 << WEEKS_MAX) - 1
+
+# The last number of `scheduled` times holds, from the lowest bit: the union of all weeks, whether the meetings skip
+# breaks, and the weeks of each meeting.
+_SKIPS_BREAKS: Final = 1 << WEEKS_MAX
+_FIRST_MEETING_BIT: Final = WEEKS_MAX + 1
 
 DAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 SLOT_MINUTES: Final = 5
@@ -102,14 +113,44 @@ def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
     return (*hours, weeks) if weeks else hours
 
 
+@lru_cache(maxsize=8_192)
+def scheduled(spans: tuple[Span, ...], skips_breaks: bool) -> Hours:
+    """Return the times of meetings that each have their own weeks. Meetings in different weeks may overlap."""
+    packed = _SKIPS_BREAKS if skips_breaks else 0
+    for index, (_, _, weeks) in enumerate(spans):
+        packed |= weeks | weeks << _FIRST_MEETING_BIT + index * WEEKS_MAX
+    return (*(slot for start, end, _ in spans for slot in (start, end)), packed)
+
+
+def is_scheduled(hours: Hours) -> bool:
+    """Return whether times come from `scheduled`, so that `meetings` and `weeks_in` only approximate them."""
+    return len(hours) % 2 == 1 and hours[-1] > ALL_WEEKS
+
+
+def is_weekly(hours: Hours) -> bool:
+    """Return whether a request with these times skips breaks: it is a series, not a booking for specific dates."""
+    return bool(hours[-1] & _SKIPS_BREAKS) if len(hours) % 2 else bool(hours)
+
+
+def spans_of(hours: Hours) -> tuple[Span, ...]:
+    """Return each meeting with the weeks in which it takes place."""
+    if not is_scheduled(hours):
+        weeks = weeks_in(hours) or ALL_WEEKS
+        return tuple((start, end, weeks) for start, end in meetings(hours))
+    return tuple(
+        (start, end, hours[-1] >> _FIRST_MEETING_BIT + index * WEEKS_MAX & ALL_WEEKS)
+        for index, (start, end) in enumerate(meetings(hours))
+    )
+
+
 def without_weeks(hours: Hours) -> Hours:
     """Return the same meeting times in every week."""
     return hours[:-1] if weeks_in(hours) else hours
 
 
 def weeks_in(hours: Hours) -> Weeks:
-    """Return the bitmask of the term weeks in which the meetings take place; 0 means every week."""
-    return hours[-1] if len(hours) % 2 else 0
+    """Return the bitmask of the term weeks in which any of the meetings takes place; 0 means every week."""
+    return hours[-1] & ALL_WEEKS if len(hours) % 2 else 0
 
 
 def slots(hours: Hours) -> Iterator[int]:
@@ -133,6 +174,9 @@ def do_meet(one: Hours, other: Hours) -> bool:
     """Return whether two sets of meeting times overlap. Empty times mean all week and overlap everything."""
     if not one or not other:
         return True
+    if is_scheduled(one) or is_scheduled(other):
+        pairs = product(spans_of(one), spans_of(other))
+        return any(left[2] & right[2] and left[0] < right[1] and right[0] < left[1] for left, right in pairs)
     weeks = weeks_in(one), weeks_in(other)
     return bool((not all(weeks) or weeks[0] & weeks[1]) and _slot_mask(one) & _slot_mask(other))
 

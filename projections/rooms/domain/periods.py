@@ -12,9 +12,10 @@ from dataclasses import dataclass
 from functools import lru_cache, reduce
 from itertools import pairwise
 from operator import and_, or_
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
-from projections.rooms.domain.limits import MEETINGS_MAX, WEEK_TEXTS_MAX, WEEKS_MAX
+from projections.rooms.domain.limits import MEETINGS_MAX, WEEK_TEXTS_MAX
+from projections.rooms.domain.meeting_times import ALL_WEEKS as ALL_WEEKS
 from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     SLOTS_A_WEEK,
@@ -25,20 +26,17 @@ from projections.rooms.domain.meeting_times import (
     hour_texts,
     in_order,
     in_weeks,
-    meetings,
+    is_scheduled,
     runs,
+    spans_of,
     week_texts,
-    weeks_in,
 )
+from projections.rooms.domain.meeting_times import Span as Span
 
-PERIODS_MAX: Final = 7
-"""Maximum number of periods that limit a correction: one for each weekday."""
+PERIODS_MAX: Final = 64
+"""Maximum number of periods that limit a correction."""
 
-ALL_WEEKS: Final[Weeks] = (1 << WEEKS_MAX) - 1
 WHOLE_DAYS: Final[Hours] = in_order((start, start + SLOTS_A_DAY) for start in range(0, SLOTS_A_WEEK, SLOTS_A_DAY))
-
-Span: TypeAlias = tuple[int, int, Weeks]
-"""A start slot and an exclusive end slot within one day, and the weeks in which they apply."""
 
 
 class Period(NamedTuple):
@@ -78,8 +76,17 @@ class Times:
     @lru_cache(maxsize=4_096)
     def of(hours: Hours) -> Times:
         """Return the times of a request (`Requirements.times`). A request without hours has all times."""
-        weeks = weeks_in(hours) or ALL_WEEKS
-        return Times(_merge_spans((start, end, weeks) for start, end in meetings(hours or WHOLE_DAYS)))
+        if is_scheduled(hours):
+            return Times.of_spans(spans_of(hours))
+        return Times(_merge_spans(spans_of(hours or WHOLE_DAYS)))
+
+    @staticmethod
+    def of_spans(spans: Iterable[Span]) -> Times:
+        """Return the union of spans, which may overlap and be in any order."""
+        ordered = sorted(spans)
+        if all(earlier[1] <= later[0] for earlier, later in pairwise(ordered)):
+            return Times(_merge_spans(ordered))
+        return union(Times(_merge_spans([span])) for span in ordered)
 
     @staticmethod
     def during(periods: Iterable[Sequence[Any]] | None) -> Times:

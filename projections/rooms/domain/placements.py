@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from projections.rooms.domain.catalog import LAB, Catalog
-from projections.rooms.domain.meeting_times import Hours, in_order, meetings
+from projections.rooms.domain.meeting_times import Hours, spans_of
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 
 
@@ -66,8 +66,7 @@ def whole_meetings(hours: Hours, times: Times) -> Times:
     """Return the meetings of a request that overlap `times`. A request without hours is divided at any time."""
     if not hours:
         return times
-    spans = ((start, end, times.weeks_during(start, end)) for start, end in meetings(hours))
-    return Times(tuple(spans)) & Times.of(hours)  # the intersection also merges the spans
+    return Times.of_spans((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans_of(hours))
 
 
 def move_during(placements: Placements, hours: Hours, room: int | None, to: int | None, times: Times) -> Move:
@@ -103,8 +102,8 @@ def unchanged_meetings(before: Hours, after: Hours) -> Times:
     """Return the meetings that an amendment from the times `before` to `after` leaves as they are."""
     if before == after:
         return Times.of(after)
-    common_hours = in_order(set(meetings(before)) & set(meetings(after)))
-    return Times.of(common_hours) & Times.of(before) & Times.of(after) if common_hours else NEVER
+    old_weeks = {(start, end): weeks for start, end, weeks in spans_of(before)}
+    return Times.of_spans((start, end, weeks & old_weeks.get((start, end), 0)) for start, end, weeks in spans_of(after))
 
 
 def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placements:
@@ -144,3 +143,9 @@ def unplaced_times(placements: Placements, hours: Hours) -> Times:
     """Return the times at which an allocation has no room, or fewer rooms than at its other times."""
     levels = coverage(placement.times for placement in placements)
     return Times.of(hours) - (levels[-1] if levels else NEVER)
+
+
+def remaining_after_release(placements: Placements, released: Times) -> Placements:
+    """Return the placements of the meetings that took place before a release from some day on."""
+    remaining = (placement._replace(times=placement.times - released) for placement in placements)
+    return tuple(placement for placement in remaining if placement.times)

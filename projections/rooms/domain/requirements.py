@@ -1,19 +1,45 @@
-"""The requirements of a room request."""
+"""The requirements of a room request, and their stored form."""
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple
+from datetime import date
+from typing import Any, Final, NamedTuple, TypeAlias
 
-from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, in_weeks, week_texts
-from projections.rooms.domain.tuple_compatibility import added_fields
+from es.machine import UnknownEvent
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    Span,
+    Weeks,
+    clock,
+    hour_texts,
+    in_weeks,
+    scheduled,
+    spans_of,
+    week_texts,
+)
+from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
 
 FURTHER_NAMES_MAX: Final = 16
 """Maximum number of names in `Requirements.also`."""
 
+WHOLE_TERM: Final = "1900-01-01"
+"""A value of `since` that precedes every term, and so includes the days that are over."""
 
-@added_fields("also")
+NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
+"""Pairs of a name and a text, sorted by name."""
+
+DatedSpan: TypeAlias = tuple[str, int, int]
+"""One meeting: its date as YYYY-MM-DD, and its start and end in minutes since midnight."""
+
+_DATED_FIELDS: Final = (
+    "details", "skips_breaks", "schedule", "since", "first", "last", "dates", "term_start", "cancelled",
+    "earlier_seats", "origin",
+)  # fmt: skip
+
+
+@added_fields("also", later=[_DATED_FIELDS])
 class Requirements(NamedTuple):
-    """The requirements for each room of a request, and when the rooms are needed.
+    """The requirements for each room of a request, and when the rooms are needed. Dates are YYYY-MM-DD.
 
     - `seats`: the minimum capacity; 0 for any
     - `needs`: required labels
@@ -22,6 +48,20 @@ class Requirements(NamedTuple):
     - `group`: distinguishes requests of one program, such as the sections of a course
     - `weeks`: the term weeks in which the meetings take place; 0 for all
     - `also`: the further names of cross-listed sections that share the rooms
+    - `details`: texts such as a title or an instructor, which never affect allocation
+    - `skips_breaks`: the request is a series although it names weeks or dates
+    - `since`: the sender's current date. In a running term, a series without weeks or a first day begins then
+    - `first`, `last`: the series' own first and last day
+    - `dates`: meetings given by date; in a series, those that were moved to another time
+    - `term_start`: in a term without dates, the day from which the sender counted weeks
+    - `origin`: the key and values of the list row that made the request; the servers only store it
+
+    The primary sets the others (`requested_dates`, `decisions.amendments`):
+
+    - `schedule`: the weeks of each meeting, if `hours` and `weeks` cannot express them. `hours` is then the latest
+      weekly pattern. Use `times` for the exact meetings
+    - `cancelled`: the days on which a series' regular meetings were cancelled or moved
+    - `earlier_seats`: the enrollments before `seats`, each with the day on which the next one took effect
     """
 
     seats: int = 0
@@ -31,6 +71,17 @@ class Requirements(NamedTuple):
     group: str = ""
     weeks: Weeks = 0
     also: tuple[str, ...] = ()
+    details: NamedTexts = ()
+    skips_breaks: bool = False
+    schedule: tuple[Span, ...] = ()
+    since: str = ""
+    first: str = ""
+    last: str = ""
+    dates: tuple[DatedSpan, ...] = ()
+    term_start: str = ""
+    cancelled: tuple[str, ...] = ()
+    earlier_seats: tuple[tuple[str, int], ...] = ()
+    origin: NamedTexts = ()
 
     def __str__(self) -> str:
         """Describe the capacity and required labels, as in `40 seats and projector`; empty if there are none."""
@@ -38,26 +89,98 @@ class Requirements(NamedTuple):
         return " and ".join((", ".join(phrases[:-1]), phrases[-1])) if len(phrases) > 1 else "".join(phrases)
 
     def told(self) -> dict[str, Any]:
-        """Return the non-empty fields as a dict, with meeting times and weeks formatted as in messages."""
-        fields = self._asdict() | {"hours": hour_texts(self.hours), "weeks": week_texts(self.weeks)}
+        """Return the non-empty fields as a dict, with times and dates formatted as in messages."""
+        fields = self._asdict() | {
+            "hours": hour_texts(self.hours),
+            "weeks": week_texts(self.weeks),
+            "details": dict(self.details),
+            "schedule": list(map(span_text, self.schedule)),
+            "dates": list(map(dated_span_text, self.dates)),
+            "origin": dict(self.origin),
+        }
         return {name: value for name, value in fields.items() if value}
+
+    def stored(self, shortest: int = 0) -> tuple[Any, ...]:
+        """Return the form in which requirements are stored and hashed: the fields without trailing defaults.
+
+        Appending a field to the class therefore changes no stored bytes, digest or id. At least `shortest` fields are
+        kept, and the first seven are omitted only in the groups in which releases added them.
+        """
+        end = len(self)
+        while end > shortest and self[end - 1] == _DEFAULTS[end - 1]:
+            end -= 1
+        return self[: _STORED_LENGTHS[end]]
+
+    @staticmethod
+    def from_stored(values: tuple[Any, ...]) -> Requirements:
+        """Reverse `stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
+        if len(values) > len(_DEFAULTS):
+            raise UnknownEvent(f"a request has {len(values)} fields; this release supports {len(_DEFAULTS)}")
+        return Requirements(*values)
+
+    @property
+    def is_extended(self) -> bool:
+        """Whether any field after `also` is set, which needs version 6 of `Reserved` and `Denied`."""
+        return len(self) > FLAT_FIELDS
+
+    @property
+    def identity(self) -> tuple[Any, ...]:
+        """The values that distinguish a retry from a different request.
+
+        A retry may be sent on a later day or by another release, so `since`, `skips_breaks`, `details` and `origin`
+        are left out.
+        """
+        return (*all_fields(self)[:FLAT_FIELDS], self.first, self.last, self.dates)
 
     @property
     def times(self) -> Hours:
-        """The weekly meeting times combined with the term weeks in which they apply."""
-        return in_weeks(self.hours, self.weeks)
+        """The exact meetings: their weekly times combined with the term weeks in which each takes place."""
+        if not self.is_extended or not (self.schedule or self.skips_breaks):
+            return in_weeks(self.hours, self.weeks)
+        if self.schedule or (self.hours and self.weeks):
+            return scheduled(self.schedule or spans_of(in_weeks(self.hours, self.weeks)), self.skips_breaks)
+        return self.hours
 
     @property
     def when(self) -> str:
-        """The meeting times and weeks as a message suffix, such as ` at MO 08:00-09:50`; empty for all week."""
-        weeks = f" in weeks {', '.join(week_texts(self.weeks))}" if self.weeks else ""
-        return f" at {', '.join(hour_texts(self.hours))}{weeks}" if self.hours else ""
+        """The meeting times as a message suffix, such as ` at MO 08:00-09:50`; empty for all week."""
+        if self.dates and not self.skips_breaks:
+            return f" on {', '.join(map(dated_span_text, self.dates))}"
+        text = f" at {', '.join(hour_texts(self.hours))}" if self.hours else ""
+        if first := self.first or self.since:
+            text += f" from {first}"
+        if self.last:
+            text += f" until {self.last}"
+        if self.hours and self.weeks and not (self.first and self.last):
+            text += f" in weeks {', '.join(week_texts(self.weeks))}"
+        return text
+
+    def seats_on(self, day: date) -> int:
+        """Return the enrollment on a date."""
+        return next((seats for until, seats in self.earlier_seats if str(day) < until), self.seats)
 
 
 ANY: Final = Requirements()
 
-OLDER_LENGTHS: Final = 0, 3, 5, 6
-"""The number of `Requirements` fields in each older event version, starting with version 1.
+OLDER_LENGTHS: Final = 0, 3, 5, 6, 7
+"""The number of `Requirements` fields in each version of `Reserved` and `Denied` from 1 to 5."""
 
-To add a field, append it to `Requirements` and append the previous number of fields here.
-"""
+FLAT_FIELDS: Final = OLDER_LENGTHS[-1]
+"""The number of fields that those events store one by one. Version 6 stores all further ones in one tuple."""
+
+_DEFAULTS: Final = all_fields(ANY)
+_STORED_LENGTHS: Final = [
+    min((length for length in OLDER_LENGTHS if length >= end), default=end) for end in range(len(_DEFAULTS) + 1)
+]
+
+
+def span_text(span: Span) -> str:
+    """Format one meeting of a schedule with its weeks: `MO 08:00-10:00 1-7,9`."""
+    start, end, weeks = span
+    return f"{hour_texts((start, end))[0]} {','.join(week_texts(weeks))}"
+
+
+def dated_span_text(meeting: DatedSpan) -> str:
+    """Format one dated meeting: `2026-10-14 08:00-10:00`."""
+    day, start, end = meeting
+    return f"{day} {clock(start)}-{clock(end)}"

@@ -19,9 +19,9 @@ from projections.rooms.domain.meeting_times import (
     Weeks,
     each_week,
     meetings,
-    weeks_in,
 )
-from projections.rooms.domain.periods import Period, Times
+from projections.rooms.domain.meeting_times import is_weekly as is_weekly
+from projections.rooms.domain.periods import ALWAYS, Period, Times
 
 BREAKS_MAX: Final = 40
 YEARS: Final = range(1900, 3000)
@@ -175,6 +175,38 @@ class TermCalendar:
             f"{problem} {weekdays}" + (f"; did you mean {suggestion}?" if suggestion else ""), suggestion
         )
 
+    def days(self, first: date | None = None, last: date | None = None) -> Times:
+        """Return the whole days from `first` to `last` inclusive.
+
+        An end that is None stays open, so that the set still applies if the term is extended.
+        """
+        weeks_by_day = []
+        for weekday in range(len(DAYS)):
+            start = self.date_of(1, weekday)
+            skipped = 0 if first is None else -((start - first).days // len(DAYS))
+            count = WEEKS_MAX if last is None else (last - start).days // len(DAYS) + 1
+            weeks_by_day.append((1 << min(max(count, 0), WEEKS_MAX)) - 1 & -1 << max(skipped, 0))
+        return ALWAYS.on_days(weeks_by_day)
+
+    def has_past(self, today: date) -> bool:
+        """Return whether the term is running and some of its days are over, so that changes apply from `today`."""
+        return self.first < today <= self.last
+
+    def overlaps(self, other: TermCalendar) -> bool:
+        return self.first <= other.last and other.first <= self.last
+
+    def convert(self, times: Times, target: TermCalendar) -> Times:
+        """Return the same dates and hours in the weeks of another term, without those outside either term.
+
+        Each weekday is shifted separately, because one term's weeks may begin on Sunday and the other's on Monday.
+        """
+        spans = []
+        for start, end, weeks in occupied(self, times).spans:
+            weekday = start // SLOTS_A_DAY
+            shift = (self.date_of(1, weekday) - target.date_of(1, weekday)).days // len(DAYS)
+            spans.append((start, end, weeks << shift if shift >= 0 else weeks >> -shift))
+        return Times(tuple(spans)).on_days(target.term_days)
+
     def periods(self, first: date, last: date, hours: Hours = ()) -> tuple[Period, ...]:
         """Return `times` in the format of a correction's `at`. Raises InvalidDates."""
         return self.times(first, last, hours).periods()
@@ -219,11 +251,6 @@ def parse_break(fields: Sequence[str]) -> Break:
     """Parse the first day, last day and name of a break. Raises InvalidDates."""
     first, last, name = fields
     return Break(parse_date(first), parse_date(last), name)
-
-
-def is_weekly(hours: Hours) -> bool:
-    """Return whether a request with these times meets on class days only: it has hours and names no weeks."""
-    return bool(hours) and not weeks_in(hours)
 
 
 def occupied(calendar: TermCalendar | None, times: Times, class_days_only: bool = False) -> Times:

@@ -2,38 +2,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import wraps
+from itertools import accumulate, chain
 from typing import Any, TypeVar
 
 T = TypeVar("T", bound=tuple[Any, ...])
 
 
-def added_fields(*names: str) -> Callable[[type[T]], type[T]]:
+def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[type[T]], type[T]]:
     """Mark the last fields of a named tuple as added after its release.
 
-    While all of them have their defaults, an instance leaves them out and keeps its released length. Attribute access,
+    `names` were added first, and each group in `later` by a further release. An instance leaves out the last groups
+    while their fields have their defaults, and so keeps the length that it had in each release. Attribute access,
     `_replace` and `_asdict` work for every field; to unpack or index all fields, use `all_fields`.
     """
 
     def decorate(tuple_type: Any) -> Any:
         fields, create, make = tuple_type._fields, tuple_type.__new__, tuple_type._make
-        length = len(fields) - len(names)
-        assert fields[length:] == names, f"{names} are not the last fields of {tuple_type.__name__}"
-        defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in names)
+        added = tuple(chain(names, *later))
+        length = len(fields) - len(added)
+        assert fields[length:] == added, f"{added} are not the last fields of {tuple_type.__name__}"
+        defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in added)
+        released_lengths = list(accumulate(map(len, (names, *later)), initial=length))[:-1]
+        omissible = [(end, defaults[end - length :]) for end in released_lengths]
+
+        def shortest(cls: Any, values: tuple[Any, ...]) -> Any:
+            for end, omitted in omissible:
+                if values[end:] == omitted:
+                    return tuple.__new__(cls, values[:end])
+            return tuple.__new__(cls, values)
 
         @wraps(create)
         def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
             if len(values) == length and not keywords:
                 return tuple.__new__(cls, values)
-            record = create(cls, *values, **keywords)
-            return tuple.__new__(cls, record[:length]) if record[length:] == defaults else record
+            return shortest(cls, create(cls, *values, **keywords))
 
         def _make(cls: Any, values: Iterable[Any]) -> Any:
             values = tuple(values)
-            if len(values) == length or values[length:] == defaults:
-                return tuple.__new__(cls, values[:length])
-            return tuple.__new__(cls, values) if len(values) == len(fields) else make(values)
+            if len(values) == length:
+                return tuple.__new__(cls, values)
+            if len(values) in released_lengths:
+                values += defaults[len(values) - length :]
+            return shortest(cls, values) if len(values) == len(fields) else make(values)
 
         def _asdict(self: Any) -> dict[str, Any]:
             return dict(zip(fields, all_fields(self), strict=True))
@@ -46,7 +58,7 @@ def added_fields(*names: str) -> Callable[[type[T]], type[T]]:
 
         tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
         tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
-        for index, (name, default) in enumerate(zip(names, defaults, strict=True), start=length):
+        for index, (name, default) in enumerate(zip(added, defaults, strict=True), start=length):
             setattr(tuple_type, name, _optional_field(index, default))
         return tuple_type
 
@@ -55,7 +67,8 @@ def added_fields(*names: str) -> Callable[[type[T]], type[T]]:
 
 def all_fields(record: Any) -> tuple[Any, ...]:
     """Return the values of all fields of a named tuple, including added fields that it leaves out."""
-    values: tuple[Any, ...] = record if len(record) == len(record._fields) else record + record._added_defaults
+    omitted = len(record._fields) - len(record)
+    values: tuple[Any, ...] = record + record._added_defaults[-omitted:] if omitted else record
     return values
 
 

@@ -48,7 +48,7 @@ class RequestParameters(NamedTuple):
     def from_plain(cls, *fields: Any) -> RequestParameters:
         """Build an instance from the plain fields stored in a snapshot."""
         *other_fields, requirements = fields
-        return cls._make((*other_fields, requirements and Requirements(*requirements)))
+        return cls._make((*other_fields, requirements and Requirements.from_stored(requirements)))
 
 
 class NonRequestEvent(NamedTuple):

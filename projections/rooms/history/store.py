@@ -19,11 +19,12 @@ from es.codec import GENESIS_HASH, HASH_BYTES, Batch, LogEntry, Plain
 from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
+from projections.rooms.commands import NO_SUCH_ROOM
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
-from projections.rooms.domain.meeting_times import Hours, do_meet
+from projections.rooms.domain.meeting_times import Hours, do_meet, is_scheduled
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
-from projections.rooms.domain.placements import Placement, Placements, initial_placements
+from projections.rooms.domain.placements import Placement, Placements, initial_placements, remaining_after_release
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
@@ -88,7 +89,7 @@ class RequestHistory:
     """The history of all requests and rooms, as a `Projection` (`es.log.snapshot`). Only `apply` modifies it."""
 
     name = "history"
-    layout = "2"
+    layout = "3"
 
     def __init__(self) -> None:
         self.seq = 0
@@ -130,6 +131,13 @@ class RequestHistory:
         """For each corrected or amended request, its state as proposed and after each correction, by row."""
         self.moves: list[MoveRecord] = []
         """The room changes made by corrections, in log order."""
+        self.dated_releases: dict[int, events.Released] = {}
+        """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
+        self.unsatisfiable: set[int] = set()
+        """The rows of the denied requests that no room of their term could satisfy."""
+        self.dismissed: dict[int, int] = {}
+        """The event that dismissed a denied request, by row."""
+
         self._releases = InternedValues[ReleaseRecord]()
         self._rooms = array("H", (0, 0, 0))
         """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
@@ -243,6 +251,8 @@ class RequestHistory:
         if is_held:
             self._active_rows[faculty_id, request_id] = row
             self._assign_rooms(row, record, self.terms[term])
+        elif record.code == NO_SUCH_ROOM:
+            self.unsatisfiable.add(row)
         return row
 
     def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRoomHistory) -> None:
@@ -255,7 +265,7 @@ class RequestHistory:
                 proposal_marks[position].append(mark)
             else:
                 proposal_marks[position] = array("I", (mark,))
-        if reserved.hours:
+        if reserved.times:
             term.shared.update(positions)
 
     def _apply_ending(self, entry: LogEntry, record: Any) -> int:
@@ -265,6 +275,8 @@ class RequestHistory:
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
             self._release[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
+            if entry.version > 1:
+                self.dated_releases[row] = record
         else:
             self.answered[row] = self.seq
         if type(record) is not events.Confirmed:
@@ -300,7 +312,15 @@ class RequestHistory:
             "closed": len(correction.closed) + len(closed),
             "reopened": len(correction.reopened) + len(reopened),
         }
-        optional_fields = {"at": correction.at, "amended": len(correction.amendments)}
+        for faculty_id, request_id in correction.dismissed:
+            for row in self.rows_with(transaction_id_of(request_id)):
+                if self.asker_of(row).faculty_id == faculty_id and self.wish_of(row).term == term.name:
+                    self.dismissed.setdefault(row, self.seq)
+        optional_fields = {
+            "at": correction.at,
+            "amended": len(correction.amendments),
+            "dismissed": len(correction.dismissed),
+        }
         return {"term": term.name, **counts, "reason": correction.reason} | {
             name: value for name, value in optional_fields.items() if value
         }
@@ -317,7 +337,7 @@ class RequestHistory:
         versions.append(AllocationVersion(self.seq, self.wish[row], placements))
         self.corrected[row] = {placement.room for placement in placements}
         term.shared.update(
-            placement.room for placement in placements if requirements.hours or placement.times != ALWAYS
+            placement.room for placement in placements if requirements.times or placement.times != ALWAYS
         )
         old_marks, new_marks = (
             {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in version}
@@ -349,6 +369,11 @@ class RequestHistory:
 
     def to_plain(self) -> Plain:
         """Return the state as plain data for a snapshot."""
+        later_fields = (
+            tuple(self.dated_releases.items()),
+            tuple(sorted(self.unsatisfiable)),
+            tuple(self.dismissed.items()),
+        )
         return (
             tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
             tuple(tuple(getattr(self, name).items()) for name in _TABLES),
@@ -365,14 +390,18 @@ class RequestHistory:
                 )
                 for row, versions in self.versions.items()
             ),
-            tuple(self.moves),
-            tuple(self.epochs),
-            tuple(self._extensions),
-        )
+            tuple(self.moves), tuple(self.epochs), tuple(self._extensions),
+            *([later_fields] if any(later_fields) else ()),
+        )  # fmt: skip
 
     def restore(self, plain: Any) -> None:
         """Restore the state from the output of `to_plain`."""
-        columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions = map(list, plain)
+        columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later = map(
+            list, plain
+        )
+        releases, unsatisfiable, dismissed = later[0] if later else ((), (), ())
+        self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
+        self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
         for name, data in zip(_COLUMNS, columns, strict=True):
             column = getattr(self, name)
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
@@ -438,6 +467,13 @@ class RequestHistory:
         version = self._version(row, seq)
         return initial_placements(self.chosen(row), self.hours(row)) if version is None else version.placements
 
+    def past_placements(self, row: int, seq: int) -> Placements:
+        """Return the meetings that keep their rooms although the request was released, as of event `seq`."""
+        released = self.dated_releases.get(row)
+        if released is None or released.at is None or seq < self.ended[row]:
+            return ()
+        return remaining_after_release(self.placements(row, seq), Times.during(released.at))
+
     def placed_times(self, row: int, position: int, seq: int) -> Times:
         """Return the times at which a request has the room at `position` after event `seq`."""
         return next((placement.times for placement in self.placements(row, seq) if placement.room == position), NEVER)
@@ -451,7 +487,9 @@ class RequestHistory:
         hours = (parameters.fit or ANY).times
         times = self.placed_times(holder.row, holder.position, seq) if holder.row in self.versions else None
         if times is None or times == Times.of(hours):
-            return (hours,)
+            if not is_scheduled(hours):
+                return (hours,)
+            times = Times.of(hours)
         calendar = self.terms[parameters.term].calendar_at(seq)
         return [period.times for period in occupied(calendar, times, is_weekly(hours)).periods()]
 
@@ -472,15 +510,15 @@ class RequestHistory:
 
     def conflict_test(self, seq: int, hours: Hours) -> Callable[[int, int], bool]:
         """Return `is_occupying` as a function of a position and a mark of one term. It tests equal times only once."""
-        results_by_times: dict[tuple[Hours, int], bool] = {}
+        known: dict[Hours, bool] = {}
 
         def conflicts(position: int, mark: int) -> bool:
             if mark // 2 in self.versions:
                 return self.is_occupying(self.holder(position, mark, seq), seq, hours)
-            requirements = self.wishes.values[self.wish[mark // 2]].fit or ANY
-            if (times := (requirements.hours, requirements.weeks)) not in results_by_times:
-                results_by_times[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
-            return results_by_times[times]
+            fit = self.wishes.values[self.wish[mark // 2]].fit or ANY
+            if (times := fit.times) not in known:
+                known[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
+            return known[times]
 
         return conflicts
 

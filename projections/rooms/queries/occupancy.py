@@ -39,11 +39,7 @@ class Occupancy:
             for mark in history.marks_in(term, position, seq):
                 row = mark // 2
                 requirements = parameters[parameter_indexes[row]].fit
-                key = (
-                    (position, row, None)
-                    if row in versions_by_row
-                    else requirements and (requirements.hours, requirements.weeks)
-                )
+                key = (position, row, None) if row in versions_by_row else requirements and requirements.times
                 if key in masks:
                     masks[key] |= bits
                 else:

@@ -10,9 +10,11 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Move, Placement, Placements, moved, rescheduled
+from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, occupied
-from projections.rooms.events import Corrected
+from projections.rooms.domain.tuple_compatibility import all_fields
+from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 
@@ -76,6 +78,7 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     )  # fmt: skip
     old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
     has_weeks = any(getattr(entry, "weeks", 0) for entry in (*changes, *amendments, *command.closures))
+    has_weeks = has_weeks or any(amendment.schedule for amendment in amendments)
     if has_weeks and old_calendar and calendar and old_calendar.week_one != calendar.week_one:
         raise _conflict(seq, term.dated_seqs[-1], "moved week 1 of the term")
     return command
@@ -142,12 +145,31 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
         if is_refilled or (to is not None and _times(current_placements, to).overlaps(times)):
             raise conflict
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
-    amendment = (
-        None
-        if old_requirements == new_requirements
-        else Amendment(*ids, old_requirements.seats, old_requirements.hours, old_requirements.weeks)
-    )
+    amendment = None
+    if old_requirements != new_requirements:
+        _, _, seats, hours, weeks, other_fields = all_fields(Amended.between(ids, new_requirements, old_requirements))
+        amendment = Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
+    _check_capacity(history, seq, row, moves)
     return _Reversal(amendment, moves, old_requirements.times, moved(current_placements, moves))
+
+
+def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable[Move]) -> None:
+    """Raise UndoRefused if a section has outgrown a room that it would return to since event `seq`."""
+    then, now = (history.wish_at(row, moment).fit or ANY for moment in (seq, history.seq))
+    term = history.terms[history.wish_of(row).term]
+    calendar = term.calendar_at(history.seq)
+    for _, to, times, _ in moves:
+        needed = seats_during(now, times, calendar)
+        if to is not None and 0 < (room := term.catalog.rooms[to]).seats < needed > seats_during(then, times, calendar):
+            changes = (
+                version.seq
+                for version in reversed(history.versions[row])
+                if seats_during(history.wish_at(row, version.seq - 1).fit or ANY, times, calendar) != needed
+            )
+            description = (
+                f"raised the enrollment of {_name(history, row)} to {needed}; room {room.id} has {room.seats} seats"
+            )
+            raise _conflict(seq, next(changes), description)
 
 
 def _paired(leaving: list[Placement], arriving: list[Placement]) -> Iterator[Move]:

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 import msgpack
 
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.requirements import ANY, OLDER_LENGTHS, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.events import Denied, Reserved, fit_of
 from projections.rooms.policies.base import RoomSelection
 
@@ -63,8 +63,6 @@ class TransactionOutcome(NamedTuple):
 
 _RELEASED: Final = TransactionOutcome._fields.index("released_seq")
 _PLAIN_FIELDS: Final = _RELEASED + 1
-_REQUIREMENTS_LENGTHS: Final = OLDER_LENGTHS[1:]
-"""The possible lengths of a packed `Requirements`, from which trailing default values are omitted."""
 
 
 def _pack_outcome(outcome: TransactionOutcome) -> bytes:
@@ -73,9 +71,7 @@ def _pack_outcome(outcome: TransactionOutcome) -> bytes:
     Optional fields at the end are omitted while they have their default values. An outcome that uses no newer field
     thus has the same bytes as in older releases.
     """
-    requirements: tuple[Any, ...] = next(
-        (outcome.fit[:end] for end in _REQUIREMENTS_LENGTHS if outcome.fit[end:] == ANY[end:]), outcome.fit
-    )
+    requirements = outcome.fit.stored(shortest=1)
     fields: tuple[Any, ...] = outcome[:_PLAIN_FIELDS]
     if outcome.now is not None:
         fields += requirements, outcome.now
@@ -146,4 +142,4 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
 def unpack(data: bytes) -> TransactionOutcome:
     """Deserialize the stored outcome of a completed room request."""
     outcome = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
-    return outcome if outcome.fit is ANY else outcome._replace(fit=Requirements(*outcome.fit))
+    return outcome if outcome.fit is ANY else outcome._replace(fit=Requirements.from_stored(outcome.fit))

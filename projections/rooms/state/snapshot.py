@@ -13,7 +13,7 @@ from projections.rooms.events import Reserved
 from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel, rooms_of, unsplit_rooms
 
-LAYOUT: Final = 2
+LAYOUT: Final = 3
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
 
 
@@ -88,6 +88,7 @@ def load(saved: Any) -> WriteModel:
         term.opener = opener and state.shares.of(*opener)
         if number in dates:
             term.restore_dates(dates[number])
+            state.link_neighbors(term)
         for transaction in allocation_keys:
             outcome = state.finished(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"

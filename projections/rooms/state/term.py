@@ -6,6 +6,7 @@ Also checks that every room is accounted for (requirement A14).
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, NamedTuple
 
 from es.codec import Plain
@@ -15,8 +16,9 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements
-from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, occupied
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.shared_rooms import same_rooms
+from projections.rooms.domain.term_calendar import TermCalendar, occupied, requested_times
 from projections.rooms.domain.transaction_ids import has_digest, session_key
 from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable as Timetable
@@ -49,6 +51,18 @@ class SplitAllocation(NamedTuple):
 
     placements: Placements
     is_weekly: bool
+
+
+def _splits_to_plain(splits: Mapping[TransactionKey, SplitAllocation]) -> tuple[Any, ...]:
+    return tuple(
+        (key, tuple(map(Placement.to_plain, splits[key].placements)), splits[key].is_weekly)
+        for key in sorted(splits, key=_key_order)
+    )
+
+
+def _splits_from_plain(plain: Iterable[Any]) -> Iterator[tuple[TransactionKey, SplitAllocation]]:
+    for key, placements, is_weekly in plain:
+        yield key, SplitAllocation(tuple(map(Placement.from_plain, placements)), is_weekly)
 
 
 class OccupancyCounts(NamedTuple):
@@ -97,12 +111,15 @@ class Term:
     - `split`: the allocations that have a room for only some of their times
     - `closures`: the times at which a single room is closed, unless that is always; such a room counts as shared
     - `requested`: the original requirements of amended requests, to recognize retries
+    - `past`: the meetings that released allocations had before the day of their release
+    - `neighbors`: the open terms whose dates overlap this one's, and which therefore share its rooms
     """
 
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
-        "held", "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "number", "opener",
-        "requested", "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
+        "held", "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "neighbors",
+        "number", "opener", "past", "requested", "shared_classrooms", "shared_labs", "split", "takers", "timetable",
+        "transactions",
     )  # fmt: skip
 
     def __init__(self, name: str, number: int, catalog: Catalog) -> None:
@@ -131,6 +148,8 @@ class Term:
         self.split: dict[TransactionKey, SplitAllocation] = {}
         self.closures: dict[int, Times] = {}
         self.requested: dict[TransactionKey, Requirements] = {}
+        self.past: dict[TransactionKey, SplitAllocation] = {}
+        self.neighbors: list[Term] = []
 
     @property
     def calendar(self) -> TermCalendar | None:
@@ -146,7 +165,7 @@ class Term:
         for rooms in allocations:
             if rooms.hours:
                 self.timetable.take(rooms.mask, rooms.hours)
-        for split in self.split.values():
+        for split in (*self.split.values(), *self.past.values()):
             for mask, times in self.occupied_by(split):
                 self.timetable.take_during(mask, times)
         for room, times in self.closures.items():
@@ -172,6 +191,23 @@ class Term:
             for mask, times in self.occupied_by(split):
                 self.free |= self.timetable.leave_during(mask, times)
             self._adjust_split_counters(split, -1)
+
+    def add_past(self, transaction: TransactionKey, past: SplitAllocation) -> None:
+        """Keep the rooms of the meetings that an allocation had before it was released."""
+        self.past[transaction] = past
+        for mask, times in self.occupied_by(past):
+            self.timetable.take_during(mask, times)
+            self.free &= ~mask
+
+    def _forget_past_of_removed_rooms(self, catalog: Catalog) -> None:
+        for transaction, past in list(self.past.items()):
+            for mask, times in self.occupied_by(self.past.pop(transaction)):
+                self.timetable.leave_during(mask, times)
+            remaining = tuple(
+                placement for placement in past.placements if catalog.has_still(placement.room, self.catalog)
+            )
+            if remaining:
+                self.add_past(transaction, past._replace(placements=remaining))
 
     def _adjust_split_counters(self, split: SplitAllocation, sign: int) -> None:
         rooms = [self.catalog.bits[placement.room] for placement in split.placements]
@@ -211,7 +247,21 @@ class Term:
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
-        return self.free | self.timetable.free_at(hours) if hours else self.free
+        free = self.free | self.timetable.free_at(hours) if hours else self.free
+        return free & ~self.taken_by_neighbors(requested_times(self.calendar, hours)) if self.neighbors else free
+
+    def taken_by_neighbors(self, times: Times) -> int:
+        """Return the single rooms that another term has held, booked or closed at some of these times.
+
+        Only decisions consult this. Applying an event does not, because older logs may contain such collisions.
+        """
+        taken = 0
+        for neighbor in self.neighbors:
+            assert self.calendar is not None and neighbor.calendar is not None
+            if shared_times := self.calendar.convert(times, neighbor.calendar):
+                free = neighbor.free | neighbor.timetable.free_during(shared_times)
+                taken |= same_rooms(neighbor.catalog.every & ~free, neighbor.catalog, self.catalog)
+        return taken
 
     def hold(self, rooms: RoomSet) -> None:
         """Mark free rooms as held for a proposal."""
@@ -231,6 +281,7 @@ class Term:
         """Replace the term's catalog. Rooms that are in use must keep their index in the new catalog."""
         for room in [room for room in self.closures if not catalog.every >> room & 1]:
             self.remove_closure(room)
+        self._forget_past_of_removed_rooms(catalog)
         self.catalog = catalog
         self.is_listed = True
         self.closed &= catalog.every
@@ -396,25 +447,26 @@ class Term:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""
         if self.calendar is None and not (self.split or self.closures or self.requested):
             return ()
+        requested = sorted(self.requested, key=_key_order)
         return (
             None if self.calendar is None else self.calendar.to_plain(),
-            tuple(
-                (key, tuple(map(Placement.to_plain, self.split[key].placements)), self.split[key].is_weekly)
-                for key in sorted(self.split, key=_key_order)
-            ),
+            _splits_to_plain(self.split),
             tuple((room, self.closures[room].spans) for room in sorted(self.closures)),
-            tuple((key, tuple(self.requested[key])) for key in sorted(self.requested, key=_key_order)),
+            tuple((key, self.requested[key].stored(shortest=len(ANY))) for key in requested),
+            *([_splits_to_plain(self.past)] if self.past else ()),
         )
 
     def restore_dates(self, plain: Any) -> None:
         """Load the output of `dates_to_plain` into a term that has no allocations yet."""
-        calendar, split, closures, requested = plain
+        calendar, split, closures, requested, *past = plain
         self.timetable = Timetable(calendar and TermCalendar.from_plain(*calendar))
-        for key, placements, is_weekly in split:
-            self.add_split(key, SplitAllocation(tuple(map(Placement.from_plain, placements)), is_weekly))
+        for key, allocation in _splits_from_plain(split):
+            self.add_split(key, allocation)
+        for key, allocation in _splits_from_plain(chain(*past)):
+            self.add_past(key, allocation)
         for room, spans in closures:
             self.add_closure(room, Times(spans))
-        self.requested = {key: Requirements(*requirements) for key, requirements in requested}
+        self.requested = {key: Requirements.from_stored(requirements) for key, requirements in requested}
 
     def to_plain(self) -> Plain:
         """Return the term as plain data, with bitmasks as big-endian bytes.

@@ -9,7 +9,16 @@ from operator import or_
 
 from es.codec import Plain
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.domain.meeting_times import SLOTS_A_DAY, SLOTS_A_WEEK, Hours, Weeks, each_week, slots, weeks_in
+from projections.rooms.domain.meeting_times import (
+    SLOTS_A_DAY,
+    SLOTS_A_WEEK,
+    Hours,
+    Weeks,
+    each_week,
+    is_scheduled,
+    slots,
+    weeks_in,
+)
 from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
@@ -97,7 +106,7 @@ class Timetable:
 
     def _is_indexed(self, hours: Hours) -> bool:
         if self.calendar is None:
-            return True
+            return not is_scheduled(hours)
         days = self.calendar.class_days
         return not weeks_in(hours) and (all(days) or all(days[start // SLOTS_A_DAY] for start in hours[::2]))
 

@@ -7,9 +7,10 @@ the process.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections.abc import Callable, Iterator
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, NamedTuple
 
 import msgpack
@@ -22,7 +23,7 @@ from projections.rooms.correction_results import allocations_after, closures_aft
 from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.placements import Placements, initial_placements, selection_of
+from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
 from projections.rooms.domain.transaction_ids import act_key, session_key, taker_of
@@ -41,6 +42,7 @@ Recorder = Callable[[Event, Body, int, int], None]
 
 _VERSIONS = events.VERSIONS
 _ADDED = events.ADDED
+_RELEASED_AT = events.Released._fields.index("at")
 
 
 class CurrentAllocation(NamedTuple):
@@ -120,6 +122,21 @@ class WriteModel:
         """Add an open term."""
         self.terms[term.name] = self._terms_by_number[term.number] = term
 
+    def overlapping_terms(self, name: str, calendar: TermCalendar | None) -> list[Term]:
+        """Return the other open terms that would share their rooms with the term `name` if it had this calendar."""
+        if calendar is None:
+            return []
+        others = (term for term in self.terms.values() if term.name != name)
+        return [term for term in others if term.calendar is not None and term.calendar.overlaps(calendar)]
+
+    def link_neighbors(self, term: Term) -> None:
+        """Update the `neighbors` of all terms after this one got new dates or was closed."""
+        for neighbor in term.neighbors:
+            neighbor.neighbors.remove(term)
+        term.neighbors = self.overlapping_terms(term.name, term.calendar) if term.name in self.terms else []
+        for neighbor in term.neighbors:
+            insort(neighbor.neighbors, term, key=attrgetter("number"))
+
     def finished(self, faculty_id: int, request_id: str | bytes) -> TransactionOutcome | None:
         """Return the outcome of a transaction, or None if it is unknown, still pending or in a closed term."""
         packed = self.sessions.get(session_key(faculty_id, request_id))
@@ -165,7 +182,7 @@ class WriteModel:
         )
 
     def occupants(self, term: Term) -> Iterator[tuple[CurrentAllocation, int, Times]]:
-        """Yield each room of each allocation and proposal, with the times of its placement."""
+        """Yield each room of each allocation, proposal and past meeting, with the times of its placement."""
         for allocation in self.allocations(term):
             split = term.split.get((allocation.faculty_id, allocation.request_id))
             partial_placements = (
@@ -173,6 +190,13 @@ class WriteModel:
             )
             for room in allocation.positions:
                 yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
+        for transaction, past in sorted(term.past.items(), key=lambda item: session_key(*item[0])):
+            outcome = self.finished(*transaction)
+            assert outcome is not None, "an allocation in an open term has no stored outcome"
+            positions = tuple(placement.room for placement in past.placements)
+            allocation = CurrentAllocation(*transaction, outcome.program_id, positions, False, outcome.hours)
+            for room, times, _ in past.placements:
+                yield allocation, room, times
 
     def requested(self, taker: TransactionKey, stored: TransactionOutcome) -> Requirements:
         """Return the requirements with which a request was made, before any amendment."""
@@ -240,6 +264,7 @@ class WriteModel:
         allocations = [unsplit_rooms(term, transaction, outcome) for transaction, outcome in self.confirmed(term)]
         allocations += [hold.rooms for hold in self.holds.of_term(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
+        self.link_neighbors(term)
         if events.is_operator(event.actor):
             self._store_command(event, TermCommandOutcome(seq, term.number, None))
 
@@ -277,6 +302,7 @@ class WriteModel:
     def _on_term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number.pop(body[0])
         del self.terms[term.name]
+        self.link_neighbors(term)
         self.replaced_catalogs.pop(term.number, None)
         self.closed_terms[term.name] = term.closure(seq)
         for hold in self.holds.end_term(term):
@@ -344,8 +370,14 @@ class WriteModel:
         term = self._terms_by_number[outcome.term]
         transaction = body[0], event.request_id
         rooms = unsplit_rooms(term, transaction, outcome)
+        released_at = body[_RELEASED_AT]
+        past = (
+            remaining_after_release(self.placements(transaction)[1], Times.during(released_at)) if released_at else ()
+        )
         term.remove_split(transaction)
         term.release(rooms)
+        if past:
+            term.add_past(transaction, SplitAllocation(past, is_weekly(outcome.hours)))
         self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
 
     def _on_alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:

@@ -301,7 +301,7 @@ def test_single_date_booking_pins_week_one_but_weekly_meetings_do_not():
     assert isinstance(campus.dates(first="2026-08-24"), TermChangeResult)
     campus.book("Exam", "WE 10:00-12:00", weeks=["8"])
     refusal = campus.dates(first="2026-08-31")
-    assert refusal.code == "NOT_FREE" and "the booking of Exam on 2026-10-14 would move" in refusal.reason
+    assert refusal.code == "NOT_FREE" and "would move to other dates: Exam on 2026-10-14" in refusal.reason
     assert isinstance(campus.dates(first="2026-08-26"), TermChangeResult)
     assert campus.days_in("Exam", "A-1") == [october(14)]
 

@@ -1,0 +1,266 @@
+"""Convert the dates of a request to the weeks of its term.
+
+Messages carry dates, so that clients need no calendar. The primary converts them once and stores the result, so replay
+does not depend on this module.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import date, timedelta
+from functools import reduce
+from itertools import combinations, groupby
+from operator import or_
+
+from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    Span,
+    Weeks,
+    are_hours,
+    are_weeks,
+    in_order,
+    in_weeks,
+    runs,
+    scheduled,
+    spans_of,
+    week_set,
+)
+from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
+from projections.rooms.domain.requirements import DatedSpan, Requirements
+from projections.rooms.domain.term_calendar import (
+    InvalidDates,
+    TermCalendar,
+    is_weekly,
+    occupied,
+    parse_date,
+    requested_times,
+)
+
+
+def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> Requirements:
+    """Return requirements as they are stored, with the `schedule` that their dates mean. Raises InvalidDates.
+
+    Values without an effect, such as `since` before the term, are dropped, so that older releases can read the event.
+    """
+    if not requirements.is_extended:
+        return requirements
+    requirements = requirements._replace(schedule=(), cancelled=(), earlier_seats=())
+    names_days = bool(requirements.first or requirements.last or requirements.dates)
+    if calendar is not None or not (names_days or requirements.weeks):
+        requirements = requirements._replace(term_start="")
+    if not requirements.hours and not names_days:
+        return requirements._replace(since="", skips_breaks=False)
+    counting = counting_calendar(requirements, calendar)
+    if counting is None:
+        if names_days:
+            raise InvalidDates("the term has no dates yet; set them first, or request weeks instead of dates")
+        spans = spans_of(in_weeks(requirements.hours, requirements.weeks))
+        return with_schedule(requirements._replace(since=""), spans, skips_breaks(requirements, spans, None))
+    if requirements.dates:
+        return _resolve_listed_dates(requirements._replace(since=""), counting)
+    return _resolve_series(requirements, counting, is_dated=calendar is not None)
+
+
+def counting_calendar(requirements: Requirements, calendar: TermCalendar | None) -> TermCalendar | None:
+    """Return the term's calendar or, if it has none, the longest term that begins on the request's `term_start`."""
+    if calendar is not None or not requirements.term_start:
+        return calendar
+    first = parse_date(requirements.term_start)
+    return TermCalendar(first, TermCalendar(first, first).week_one + timedelta(weeks=WEEKS_MAX, days=-1))
+
+
+def _resolve_listed_dates(requirements: Requirements, calendar: TermCalendar) -> Requirements:
+    if requirements.first or requirements.last:
+        raise InvalidDates("give either a list of dates, or a first and a last day")
+    dates = tuple(sorted(set(requirements.dates)))
+    spans = dated_spans(dates, calendar)
+    hours, weeks = weekly_summary(spans)
+    return with_schedule(requirements._replace(hours=hours, weeks=weeks, dates=dates), spans, False)
+
+
+def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_dated: bool) -> Requirements:
+    if not requirements.hours:
+        raise InvalidDates("a first or last day needs meeting times (horario)")
+    stated = requirements._replace(since="")
+    spans = regular_meetings(stated, calendar)
+    is_series = skips_breaks(stated, spans, calendar)
+    # Weeks and a first day that the user states are booked as given, even if they are over.
+    if is_dated and requirements.since and not (requirements.weeks or requirements.first):
+        today = parse_date(requirements.since)
+        has_ended = bool(requirements.last) and requirements.last < requirements.since
+        if not has_ended and has_met(scheduled(spans, is_series), calendar, today):
+            stated = requirements
+            spans = regular_meetings(stated, calendar)
+    if not spans:
+        raise InvalidDates(f"there is no meeting{stated.when}")
+    return with_schedule(stated, spans, is_series)
+
+
+def from_day(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:
+    """Limit requirements that name no weeks and no first day, including those for all week, to `today` onward."""
+    limited = requirements._replace(since=str(today))
+    return with_schedule(limited, regular_meetings(limited, calendar), bool(requirements.hours))
+
+
+def has_met(hours: Hours, calendar: TermCalendar, today: date) -> bool:
+    """Return whether the term is running and one of these meetings took place before `today`."""
+    return calendar.has_past(today) and bool(requested_times(calendar, hours) - calendar.days(today))
+
+
+def day_in_term(text: str, calendar: TermCalendar) -> date:
+    """Parse a date that the user stated. Raises InvalidDates unless it is within the term."""
+    day = parse_date(text)
+    if day not in calendar:
+        nearest = min(max(day, calendar.first), calendar.last)
+        raise InvalidDates(f"{day} is not within the term, {calendar.first} to {calendar.last}", nearest)
+    return day
+
+
+def stated_range(first: str, last: str, calendar: TermCalendar) -> tuple[date | None, date | None]:
+    """Parse a first and a last day, either of which may be empty. Raises InvalidDates."""
+    start = day_in_term(first, calendar) if first else None
+    end = day_in_term(last, calendar) if last else None
+    if start and end and end < start:
+        raise InvalidDates(f"the last day, {end}, is before the first day, {start}")
+    return start, end
+
+
+def series_days(requirements: Requirements, calendar: TermCalendar | None) -> Times:
+    """Return the whole days on which a series runs: within its weeks and its first and last day, unless cancelled."""
+    days = ALWAYS.on_days((requirements.weeks or ALL_WEEKS,) * len(DAYS))
+    if calendar is None:
+        return days
+    first, last = (
+        parse_date(day) if day else None for day in (requirements.first or requirements.since, requirements.last)
+    )
+    return (days & calendar.days(first, last)) - whole_days(map(parse_date, requirements.cancelled), calendar)
+
+
+def whole_days(days: Iterable[date], calendar: TermCalendar) -> Times:
+    weeks_by_day = [0] * len(DAYS)
+    for day in days:
+        if 1 <= (week := calendar.week_of(day)) <= WEEKS_MAX:
+            weeks_by_day[day.weekday()] |= week_set([week])
+    return ALWAYS.on_days(weeks_by_day)
+
+
+def regular_meetings(requirements: Requirements, calendar: TermCalendar) -> tuple[Span, ...]:
+    """Return the meetings of a request's weekly pattern on the days of its series. Raises InvalidDates."""
+    stated_range(requirements.first, requirements.last, calendar)
+    return within(spans_of(requirements.hours or WHOLE_DAYS), series_days(requirements, calendar))
+
+
+def within(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
+    """Return the meetings that overlap `times`."""
+    limited = ((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans)
+    return tuple(span for span in limited if span[2])
+
+
+def outside(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
+    """Return the meetings that do not overlap `times`."""
+    limited = ((start, end, weeks & ~times.weeks_during(start, end)) for start, end, weeks in spans)
+    return tuple(span for span in limited if span[2])
+
+
+def dated_spans(dates: Iterable[DatedSpan], calendar: TermCalendar) -> tuple[Span, ...]:
+    """Convert meetings that the user listed by date. Raises InvalidDates if one is outside the term."""
+    return tuple(span_on(day_in_term(day, calendar), start, end, calendar) for day, start, end in dates)
+
+
+def span_on(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
+    """Return the meeting on one date, from `start` to `end` in minutes since midnight."""
+    midnight = day.weekday() * SLOTS_A_DAY
+    return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_set([calendar.week_of(day)])
+
+
+def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
+    """Return valid hours and weeks that cover these meetings, for programs that do not read dates."""
+    hours = in_order((start, end) for start, end, _ in spans)
+    if not are_hours(hours):  # meetings on different dates may overlap within the week
+        by_day = groupby(sorted(spans), key=lambda span: span[0] // SLOTS_A_DAY)
+        days = [list(day_spans) for _, day_spans in by_day]
+        hours = in_order((day_spans[0][0], max(end for _, end, _ in day_spans)) for day_spans in days)
+    weeks = reduce(or_, (weeks for _, _, weeks in spans))
+    if not are_weeks(weeks):
+        weeks = (1 << weeks.bit_length()) - (weeks & -weeks)
+    return hours, weeks
+
+
+def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: TermCalendar | None) -> bool:
+    """Apply the rule for breaks: a series skips them; a single date, or weeks that lie wholly in a break, do not.
+
+    A request that names weeks is a series only if its sender says so, because older senders did not.
+    """
+    if requirements.weeks and not requirements.skips_breaks:
+        return False
+    if not requirements.weeks and not (requirements.first and requirements.last):
+        return True
+    count = sum(weeks.bit_count() for _, _, weeks in spans)
+    return count > 1 and bool(occupied(calendar, Times.of_spans(spans), class_days_only=True))
+
+
+def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: bool) -> Requirements:
+    """Return requirements with exactly these meetings, in the shortest form. Raises InvalidDates."""
+    weeks_by_meeting = defaultdict[tuple[int, int], Weeks](int)
+    for start, end, weeks in spans:
+        weeks_by_meeting[start, end] |= weeks
+    schedule = tuple((start, end, weeks) for (start, end), weeks in sorted(weeks_by_meeting.items()))
+    if len(schedule) > SCHEDULE_MAX:
+        raise InvalidDates(f"a request may meet at up to {SCHEDULE_MAX} different weekdays and times")
+    if (overlap := overlapping_meeting(schedule)) is not None:
+        day = DAYS[overlap[0] // SLOTS_A_DAY]
+        raise InvalidDates(f"two meetings of the request overlap on {day} of week {runs(overlap[2])[0][0]}")
+    if schedule == spans_of(in_weeks(requirements.hours, requirements.weeks)) and (is_series or requirements.weeks):
+        return requirements._replace(schedule=(), skips_breaks=is_series and bool(requirements.weeks))
+    return requirements._replace(schedule=schedule, skips_breaks=is_series)
+
+
+def overlapping_meeting(schedule: Sequence[Span]) -> Span | None:
+    """Return a meeting of a sorted schedule that overlaps an earlier one, with the weeks in which it does."""
+    for (_, earlier_end, earlier_weeks), (start, end, weeks) in combinations(schedule, 2):
+        if start < earlier_end and weeks & earlier_weeks:
+            return start, end, weeks & earlier_weeks
+    return None
+
+
+def seats_during(requirements: Requirements, times: Times, calendar: TermCalendar | None) -> int:
+    """Return the largest enrollment of the meetings at `times`."""
+    if not requirements.earlier_seats or calendar is None:
+        return requirements.seats
+    occurrences = calendar.occurrences(occupied(calendar, times, is_weekly(requirements.times)))
+    return max((requirements.seats_on(occurrence.day) for occurrence in occurrences), default=requirements.seats)
+
+
+def as_retry_of(stored: Requirements, requested: Requirements, calendar: TermCalendar | None) -> Requirements:
+    """Return `requested` in the form in which its `identity` can be compared with that of a stored request.
+
+    Older releases rounded dates to weeks, so the same list row has dates in one release and none in another. The
+    dates are then ignored, provided that they round to the request's weeks.
+    """
+    if not stored.is_extended and not requested.is_extended:
+        return requested
+    try:
+        if requested.dates:
+            requested = resolve_dates(requested, calendar)
+        with_dates = [side for side in (stored, requested) if side.first or side.last or side.dates]
+        if len(with_dates) == 1 and _rounds_to_weeks(with_dates[0], calendar):
+            return requested._replace(first=stored.first, last=stored.last, dates=stored.dates)
+    except InvalidDates:
+        pass  # the comparison reports the dates as different
+    return requested
+
+
+def _rounds_to_weeks(requirements: Requirements, term_calendar: TermCalendar | None) -> bool:
+    calendar = counting_calendar(requirements, term_calendar)
+    if calendar is None:
+        return False
+    if requirements.dates:
+        return not requirements.schedule
+    first, last = stated_range(requirements.first, requirements.last, calendar)
+    spanned = week_set(range(calendar.week_of(first or calendar.first), calendar.week_of(last or calendar.last) + 1))
+    return not (requirements.weeks or reduce(or_, calendar.class_days)) & ~spanned

@@ -1,0 +1,258 @@
+"""Bookings with real dates: first and last days, changes from today, single meetings, and terms that share rooms."""
+
+from __future__ import annotations
+
+from datetime import date
+
+import pytest
+
+from es.log.snapshot import state_digest
+from es.replication.fold import Fold
+from projections.rooms.commands import (
+    Amendment,
+    CloseTerm,
+    CorrectPlacements,
+    PlacementChange,
+    Release,
+    SetTermDates,
+    TermChangeResult,
+)
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import clock, hours_of, weeks_of
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
+from tests.unit.rooms.driver import Driver
+
+OPERATOR = "operator:ana"
+TERM = "spring"
+TODAY = "2027-03-10"
+"""A Wednesday in week 3. The term runs from Monday, February 22 to April 9, with a break from March 22 to 26."""
+ROOMS = Catalog.listed([Room(f"A{number}", "classroom", "A", 20 * number) for number in (1, 2, 3)])
+MONDAY = hours_of(["MO 08:00-10:00"])
+
+
+class Campus(Driver):
+    def __init__(self):
+        super().__init__(RoomsMachine(ROOMS, today=lambda _: date.fromisoformat(TODAY)))
+        self.begin_epoch()
+        self.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-03-22", "2027-03-26", "Spring break"),))
+
+    def set_dates(self, term, *dates):
+        return self.do(SetTermDates(f"d{len(self.batches)}", term, OPERATOR, *dates))
+
+    def book(self, name, term=TERM, hours=MONDAY, **fields):
+        return self.reserve(name, 1, 0, term=term, fit=Requirements(hours=hours, group=name, **fields), accept=True)
+
+    def correct(self, term=TERM, **fields):
+        return self.do(CorrectPlacements(f"c{len(self.batches)}", term, OPERATOR, "test", **fields))
+
+    def amend(self, name, scope, **values):
+        return self.correct(amendments=(Amendment(1, name, **values),), **scope)
+
+    def move(self, name, room, to, scope):
+        return self.correct(changes=(PlacementChange(1, name, room, to),), **scope)
+
+    def undo(self, seq=None):
+        history = RequestHistory.of(self.batches)
+        return self.do(inverse_of(history, seq or last_correction(history), f"u{len(self.batches)}", OPERATOR, "undo"))
+
+    def meetings(self, name):
+        """Return each meeting as `MM-DD HH:MM room`, after checking that a snapshot restores the state."""
+        restored = self.machine.fresh()
+        restored.restore(self.machine.to_plain())
+        assert state_digest(Fold([restored])) == state_digest(Fold([self.machine]))
+        history = RequestHistory.of(self.batches)
+        [row] = history.rows_with(name)
+        calendar = history.terms[history.wish_of(row).term].calendar_at(history.seq)
+        placements = (history.past_placements if history.ended[row] else history.placements)(row, history.seq)
+        return sorted(
+            f"{day:%m-%d} {clock(start)} {ROOMS.ids[room]}"
+            for room, times, _ in placements
+            for day, start, _ in DatedTimes(times, history.hours(row), calendar).occurrences()
+        )
+
+
+FROM_TODAY = {"since": TODAY}
+PAST = ["02-22 08:00 A1", "03-01 08:00 A1", "03-08 08:00 A1"]
+
+
+def on(day):
+    return {"first": day, "last": day}
+
+
+@pytest.fixture
+def campus():
+    return Campus()
+
+
+@pytest.fixture
+def running(campus):
+    """A campus on which `algebra` has had A1 on Mondays since the first day."""
+    campus.book("algebra", seats=15)
+    return campus
+
+
+def test_courses_that_end_and_begin_in_one_week_share_a_room(campus):
+    hours = hours_of(["MO 08:00-10:00", "WE 08:00-10:00"])
+    campus.book("early", hours=hours, seats=60, last="2027-03-01")
+    campus.book("late", hours=hours, seats=60, first="2027-03-03", last="2027-03-08")
+    assert campus.meetings("early") == ["02-22 08:00 A3", "02-24 08:00 A3", "03-01 08:00 A3"]
+    assert campus.meetings("late") == ["03-03 08:00 A3", "03-08 08:00 A3"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "days"),
+    [
+        ({"weeks": weeks_of(["4-6"]), "skips_breaks": True}, ["03-15", "03-29"]),
+        ({"weeks": weeks_of(["4-6"])}, ["03-15", "03-22", "03-29"]),
+        ({"weeks": weeks_of(["5"]), "skips_breaks": True}, ["03-22"]),
+        ({"first": "2027-03-15", "last": "2027-03-30"}, ["03-15", "03-29"]),
+        ({"since": TODAY}, ["03-15", "03-29", "04-05"]),
+        ({"since": TODAY, "first": "2027-03-08", "last": "2027-03-15"}, ["03-08", "03-15"]),
+        ({"dates": (("2027-03-22", 480, 600), ("2027-03-29", 540, 660))}, ["03-22", "03-29"]),
+    ],
+)
+def test_request_meets_on_the_dates_that_it_names(campus, fields, days):
+    campus.book("course", **fields)
+    assert [meeting[:5] for meeting in campus.meetings("course")] == days
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [
+        ({"first": "2027-05-01"}, "2027-05-01 is not within the term"),
+        ({"first": "2027-03-09", "last": "2027-03-02"}, "is before the first day"),
+        ({"first": "2027-03-09", "last": "2027-03-12"}, "there is no meeting"),
+        ({"last": "March 3"}, "last (hasta) must be a date"),
+        ({"dates": (("2027-03-22", 480, 600), ("2027-03-22", 540, 660))}, "overlap"),
+        ({"details": (("note", "two\nlines"),)}, "details (detalles)"),
+    ],
+)
+def test_bad_dates_are_refused_without_an_event(campus, fields, reason):
+    batches = len(campus.batches)
+    result = campus.book("course", **fields)
+    assert (result.code, len(campus.batches)) == ("BAD_FIELD", batches) and reason in result.reason
+
+
+def test_request_before_the_term_is_stored_in_an_older_version(campus):
+    campus.book("course", since="2027-01-10", skips_breaks=True)
+    assert [entry.version for entry in campus.events("Reserved")] == [3]
+
+
+def test_retry_on_a_later_day_or_with_other_details_is_the_same_request(campus):
+    first = campus.book("course", since=TODAY, details=(("title", "Algebra"),))
+    assert campus.book("course", since="2027-03-17") == first
+    assert campus.book("course", since=TODAY, first="2027-03-29").code == "CONFLICT"
+
+
+def test_retry_with_dates_matches_a_request_that_an_older_release_rounded_to_weeks(campus):
+    first = campus.book("course", weeks=weeks_of(["2-4"]))
+    assert campus.book("course", weeks=weeks_of(["2-4"]), first="2027-03-03", last="2027-03-15") == first
+
+
+def test_request_without_a_day_that_only_the_past_blocks_is_granted_from_today(campus):
+    campus.book("exam", seats=60, weeks=weeks_of(["2"]))
+    assert campus.book("whole", seats=60, since=WHOLE_TERM).status == "DENIED"
+    assert campus.book("stated", seats=60, weeks=weeks_of(["2-4"])).status == "DENIED"
+    assert campus.book("seminar", seats=60).fit.since == TODAY
+    assert campus.meetings("seminar") == ["03-15 08:00 A3", "03-29 08:00 A3", "04-05 08:00 A3"]
+
+
+def test_release_from_today_keeps_the_past_and_frees_the_room_for_all_week(campus):
+    campus.book("algebra", seats=60)
+    assert campus.do(Release("algebra", 1, OPERATOR, "ended", first="2027-03-29")).code == "BAD_FIELD"
+    assert campus.do(Release("algebra", 1, OPERATOR, "ended", since=TODAY)).code == "RELEASED"
+    assert campus.meetings("algebra") == [meeting.replace("A1", "A3") for meeting in PAST]
+    assert campus.book("exam", seats=60, weeks=weeks_of(["2"])).status == "DENIED"
+    assert campus.book("office", hours=(), seats=60).classrooms == ("A3",)
+
+
+def test_larger_enrollment_moves_only_future_meetings(running):
+    running.amend("algebra", FROM_TODAY, seats=35)
+    assert running.meetings("algebra") == [*PAST, "03-15 08:00 A2", "03-29 08:00 A2", "04-05 08:00 A2"]
+    requirements, _ = running.machine.inventory.placements((1, "algebra"))
+    assert [requirements.seats_on(date(2027, 3, day)) for day in (9, 10)] == [15, 35]
+
+
+def test_new_hours_keep_the_past_and_every_exception(running):
+    running.move("algebra", "A1", "A3", on("2027-03-29"))
+    running.amend("algebra", on("2027-04-05"), dates=(("2027-04-06", 600, 720),))
+    running.amend("algebra", FROM_TODAY, hours=hours_of(["MO 09:00-11:00"]))
+    assert running.meetings("algebra") == [*PAST, "03-15 09:00 A1", "03-29 09:00 A3", "04-06 10:00 A1"]
+
+
+def test_new_hours_for_the_whole_term_keep_a_date_without_a_room(running):
+    running.move("algebra", "A1", "", on("2027-03-01"))
+    running.amend("algebra", {}, hours=hours_of(["MO 08:00-09:30"]))
+    assert [meeting[:5] for meeting in running.meetings("algebra")] == ["02-22", "03-08", "03-15", "03-29", "04-05"]
+
+
+def test_cancelled_meeting_frees_its_room_and_a_series_can_end(running):
+    running.amend("algebra", on("2027-03-15"), cancels=True)
+    running.amend("algebra", {"first": "2027-04-01"}, cancels=True)
+    assert running.meetings("algebra") == [*PAST, "03-29 08:00 A1"]
+    assert running.book("talk", dates=(("2027-03-15", 480, 600),)).classrooms == ("A1",)
+    assert "no meeting on these dates" in running.amend("algebra", on("2027-03-15"), cancels=True).reason
+
+
+@pytest.mark.parametrize(
+    ("scope", "values"),
+    [
+        (FROM_TODAY, {"seats": 50}),
+        (FROM_TODAY, {"hours": hours_of(["TU 08:00-10:00"])}),
+        (on("2027-03-15"), {"cancels": True}),
+        (on("2027-03-15"), {"dates": (("2027-03-16", 480, 600),)}),
+        ({}, {"details": (("title", "Algebra"),)}),
+    ],
+)
+def test_undo_restores_an_amended_request(running, scope, values):
+    before = running.machine.inventory.placements((1, "algebra"))
+    running.amend("algebra", scope, **values)
+    assert running.machine.inventory.placements((1, "algebra")) != before
+    assert isinstance(running.undo(), TermChangeResult)
+    assert running.machine.inventory.placements((1, "algebra")) == before
+
+
+def test_undo_refuses_a_room_that_the_section_has_outgrown(running):
+    running.move("algebra", "A1", "A3", FROM_TODAY)
+    move_seq = running.batches[-1].last_seq
+    running.amend("algebra", FROM_TODAY, seats=55)
+    with pytest.raises(UndoRefused, match=r"raised the enrollment .* to 55; room A1 has 20 seats"):
+        running.undo(move_seq)
+
+
+def test_shorter_term_is_refused_for_an_exam_but_not_for_a_series(running):
+    running.book("exam", dates=(("2027-04-08", 480, 600),))
+    assert "Sistemas exam on 2027-04-08" in running.set_dates(TERM, None, "2027-04-02").reason
+    running.do(Release("exam", 1, OPERATOR, "ended"))
+    running.set_dates(TERM, None, "2027-04-02")
+    assert running.meetings("algebra")[-1] == "03-29 08:00 A1"
+
+
+def test_first_dates_must_agree_with_the_day_from_which_a_list_counted_weeks(campus):
+    campus.book("exam", term="draft", weeks=weeks_of(["8"]), term_start="2028-02-21")
+    assert "exam on 2028-04-10" in campus.set_dates("draft", "2028-02-14", "2028-06-01").reason
+    assert isinstance(campus.set_dates("draft", "2028-02-22", "2028-06-01"), TermChangeResult)
+
+
+def test_overlapping_terms_share_rooms_although_their_weeks_begin_on_other_days(running):
+    running.set_dates("short", "2027-04-04", "2027-05-01")
+    assert running.book("botany", term="short").classrooms == ("A2",)
+    assert running.book("later", term="short", first="2027-04-10").classrooms == ("A1",)
+    assert "in term short" in running.move("algebra", "A1", "A2", FROM_TODAY).reason
+    assert "in term spring" in running.correct("short", closes=("A1",), **on("2027-04-05")).reason
+    assert "(term short)" in running.set_dates(TERM, None, "2027-04-16").reason
+    running.do(CloseTerm("short", OPERATOR))
+    assert isinstance(running.move("algebra", "A1", "A2", FROM_TODAY), TermChangeResult)
+
+
+def test_list_row_that_no_room_can_hold_is_recorded_once_and_can_be_dismissed(campus):
+    first = campus.book("huge", seats=500, origin=(("list", "main"),))
+    assert (first.status, first.code) == ("INVALID", "NO_SUCH_ROOM")
+    assert campus.book("huge", seats=500, origin=(("list", "main"),)) == first
+    campus.correct(dismisses=((1, "huge"),))
+    history = RequestHistory.of(campus.batches)
+    assert (history.unsatisfiable, history.dismissed) == ({0}, {0: history.seq})
