@@ -7,8 +7,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING
+from zoneinfo import ZoneInfo
 
 from nodes.config.cluster import ClusterConfig, ConfigError
+from nodes.config.today import current_time
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
@@ -21,11 +23,14 @@ def rooms_of(config: ClusterConfig) -> RoomsMachine:
     """Return an empty state machine with the configured catalog, proposal timeout and terms. Raises ConfigError."""
     from projections.rooms.machine import RoomsMachine
 
+    zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
+    current_time(zone)  # report an invalid AULARIO_NOW at startup, not in the middle of a decision
     return RoomsMachine(
         configured_catalog(config),
         hold_ms=config.timing.ack_timeout_ms,
         terms=None if config.terms is None else frozenset(config.terms),
         calendars=configured_calendars(config),
+        today=lambda now_us: current_time(zone, now_us).date(),
     )
 
 

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import os
 import time
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import click
+
+from nodes.config.today import current_time
 
 _LOCALTIME_PATH: Final = "/etc/localtime"
 _configured: ZoneInfo | None = None
@@ -31,6 +33,15 @@ def utc(ts_us: int) -> datetime:
 def local(ts_us: int) -> datetime:
     """Convert a log timestamp to the display zone."""
     return utc(ts_us).astimezone(_configured)
+
+
+def now() -> datetime:
+    """Return the current time in the display zone, which is the cluster's. Raises ConfigError."""
+    return current_time(_configured)
+
+
+def today() -> date:
+    return now().date()
 
 
 def with_zone(time: datetime) -> datetime:

@@ -76,9 +76,10 @@ class RoomsMachine:
             case Answer():
                 return reserve.answer(self.inventory, command, now_us)
             case Release():
-                return administration.release(
-                    self.inventory, command, self.settings.today and self.settings.today(now_us)
+                today = (
+                    self.settings.today(now_us) if self.settings.today and (command.since or command.first) else None
                 )
+                return administration.release(self.inventory, command, today)
             case CloseTerm():
                 return administration.close_term(self.inventory, command)
             case OpenTerm():

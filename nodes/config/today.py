@@ -1,0 +1,30 @@
+"""The current date, which decides which meetings are over.
+
+`AULARIO_NOW` replaces the clock for this purpose alone, so that examples and tests give the same result on any day.
+Timestamps in the log, leases and deadlines always use the real clock.
+"""
+
+from __future__ import annotations
+
+import os
+from datetime import UTC, datetime, tzinfo
+from typing import Final
+
+from nodes.config.cluster import ConfigError
+
+NOW_VARIABLE: Final = "AULARIO_NOW"
+
+
+def current_time(zone: tzinfo | None, now_us: int | None = None) -> datetime:
+    """Return the time in `zone`, or in this machine's zone for None. Raises ConfigError if `AULARIO_NOW` is invalid.
+
+    `now_us` is the clock's reading, for callers that already have one.
+    """
+    if not (text := os.environ.get(NOW_VARIABLE)):
+        now = datetime.now(UTC) if now_us is None else datetime.fromtimestamp(now_us / 1_000_000, UTC)
+        return now.astimezone(zone)
+    try:
+        now = datetime.fromisoformat(text)
+    except ValueError:
+        raise ConfigError(NOW_VARIABLE, f"must be a date or a time such as 2026-10-14 09:30, not {text!r}") from None
+    return now.replace(tzinfo=zone) if now.tzinfo is None and zone is not None else now.astimezone(zone)
