@@ -20,7 +20,7 @@ from es.log.base import EMPTY, LogWrite
 from es.log.chain_rules import head_of
 from es.log.last_write_marker import LAST_WRITE_FILE, last_write
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from es.log.verify import LogDamage, _run, verify, verify_in_child
+from es.log.verify import LogDamage, _run_verifier, verify, verify_in_child
 from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.waiting import WITHIN_S
@@ -384,6 +384,6 @@ def test_a_child_that_goes_on_saying_how_far_it_is_is_heard(path: Path, monkeypa
         seqs.append(seq)
         Path(f"{heard}{seq}").touch()
 
-    ended = _run([sys.executable, "-c", child, str(heard)], 60_000, hear)
+    ended = _run_verifier([sys.executable, "-c", child, str(heard)], 60_000, hear)
     assert ended is not None and ended.returncode == 0
     assert sorted({*seqs}) == [256, 512], "a child that is slow to go on is heard to be where it was"
